@@ -6,11 +6,14 @@
 //!                                                 │ generated: marks the values that clusters keep
 //!                                                 │ proof: the chart only passes variables on
 //! ```
+//!
+//! `own` renders one variant again, for the generated values of a single cluster.
 
 mod chart;
 pub mod fleet;
 mod generated;
 pub mod notes;
+mod own;
 mod proof;
 mod store;
 mod variant;

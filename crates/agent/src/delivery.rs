@@ -10,6 +10,7 @@
 //! | has paused a desired state that the agent has declined | only reports whether the copy that runs is available |
 //! | has no Work, or has paused its desired state | forgets the placement, and leaves its objects unchanged |
 //! | has a desired state, and all Works that it lists | carries it out, and reports |
+//! | has a desired state, but not the values of its Secrets | repairs the last version, and reports that |
 //! | is still writing the Works, or they have no desired state in the agent's protocol | repairs the last version |
 //!
 //! Syncs and reports have separate queues, so a hub that hangs does not delay a repair.
@@ -20,6 +21,7 @@ mod loaded;
 mod reporter;
 mod status;
 mod sync;
+mod values;
 mod work;
 
 use std::collections::BTreeMap;
@@ -27,6 +29,7 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
+use k8s_openapi::api::core::v1::Secret;
 use kube::runtime::watcher;
 use kube::{Api, Client};
 use parking_lot::Mutex;
@@ -43,7 +46,7 @@ use windlass_member::watches::Wake;
 use windlass_member::{Member, MemberOptions};
 use windlass_plan::works::agent::report::AgentReport;
 use windlass_plan::works::names::placements_of;
-use windlass_render::sync::SyncedObjects;
+use windlass_render::sync::{State, SyncedObjects};
 
 use self::copies::LocalCopyStore;
 use self::loaded::{CompiledRulesCache, LoadedDesiredState};
@@ -86,10 +89,19 @@ enum DesiredMembership {
     Left,
 }
 
+#[derive(PartialEq, Eq)]
+enum Loading {
+    /// Also if the agent waits for a Work, because its watch reports that.
+    Done,
+    LacksValues,
+}
+
 /// Delivers the placements of one cluster. Placements are known by the name of their first Work.
 pub(crate) struct Delivery {
     namespace: String,
     works: Cache<HubWork>,
+    /// Those in the same namespace on the hub.
+    secrets: Api<Secret>,
     engine: AgentSyncEngine,
     copies: LocalCopyStore,
     reporter: Arc<Reporter>,
@@ -146,6 +158,7 @@ impl Delivery {
         });
         Ok(Arc::new(Self {
             works: Cache::start("works", api, watcher::Config::default(), cache),
+            secrets: Api::namespaced(options.hub.clone(), &namespace),
             engine: AgentSyncEngine::new(member, namespace.clone()),
             copies: LocalCopyStore::new(
                 writer(&options.member),
@@ -357,9 +370,19 @@ impl Delivery {
 
     /// Runs a sync for the desired state on `head`, or else for the last one.
     async fn carry_out(&self, name: &str, head: Option<Arc<HubWork>>) -> Result<Next, ApiError> {
-        if let Some(head) = &head {
-            self.load_desired_state(head).await?;
+        if let Some(head) = &head
+            && self.load_desired_state(head).await? == Loading::LacksValues
+        {
+            return self
+                .sync_loaded(name, None)
+                .await
+                .map(|_| Next::Backoff(None));
         }
+        self.sync_loaded(name, head).await
+    }
+
+    /// Reports the result only if `head` has the loaded desired state.
+    async fn sync_loaded(&self, name: &str, head: Option<Arc<HubWork>>) -> Result<Next, ApiError> {
         let Some(mut progress) = self.placements.lock().get(name).cloned() else {
             return Ok(Next::Event);
         };
@@ -433,7 +456,7 @@ impl Delivery {
 
     /// Takes a new desired state if all its Works have arrived. The copy is stored first, so that it is never older
     /// than the objects on the cluster.
-    async fn load_desired_state(&self, head: &HubWork) -> Result<(), ApiError> {
+    async fn load_desired_state(&self, head: &HubWork) -> Result<Loading, ApiError> {
         let name = head.name();
         let previous = self.placements.lock().get(name).cloned();
         if previous
@@ -441,13 +464,16 @@ impl Delivery {
             .is_some_and(|it| it.loaded.matches_work(head))
             && !self.copies.is_due(name)
         {
-            return Ok(());
+            return Ok(Loading::Done);
         }
-        let Some(stored) = self.stored_desired_state(head) else {
-            return Ok(());
+        let Some(mut stored) = self.stored_desired_state(head) else {
+            return Ok(Loading::Done);
         };
         let Some(loaded) = LoadedDesiredState::of(&stored, &self.rules) else {
-            return Ok(());
+            return Ok(Loading::Done);
+        };
+        let Some(loaded) = self.load_values(head, &mut stored, loaded).await else {
+            return Ok(Loading::LacksValues);
         };
         match loaded.writes_objects() {
             true => self.copies.store(name, &stored).await?,
@@ -456,7 +482,43 @@ impl Delivery {
         let progress =
             PlacementSyncState::for_new_desired_state(previous, loaded, clock::monotonic());
         self.replace_sync_state(name, Some(progress));
-        Ok(())
+        Ok(Loading::Done)
+    }
+
+    /// The desired state with the values of its Secrets. If one is missing, the hub gets a report instead.
+    async fn load_values(
+        &self,
+        head: &HubWork,
+        stored: &mut StoredDesiredState,
+        loaded: Arc<LoadedDesiredState>,
+    ) -> Option<Arc<LoadedDesiredState>> {
+        if loaded.lacking.is_empty() {
+            return Some(loaded);
+        }
+        let (loaded, cause) = match values::read(&self.secrets, head, &loaded).await {
+            Ok(values) => {
+                stored.values = values;
+                (
+                    LoadedDesiredState::of(stored, &self.rules)?,
+                    "the hub writes them again".to_owned(),
+                )
+            }
+            Err(ApiError::Rejected(why)) => (loaded, why),
+            Err(error) => {
+                tracing::warn!(%error, "can't read the values of a Work; will retry");
+                return None;
+            }
+        };
+        let Some(why) = values::missing_message(head, &loaded, &cause) else {
+            return Some(loaded);
+        };
+        let mut result = self.engine.result_of_error(
+            &PlacementSyncState::new(loaded),
+            &ApiError::Rejected(why.clone()),
+        );
+        (result.report.state, result.report.lacks_values) = (State::Unsupported(why), true);
+        self.reporter.enqueue_result(head.name(), result);
+        None
     }
 
     /// Stops managing a placement, and leaves its objects unchanged.

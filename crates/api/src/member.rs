@@ -276,7 +276,7 @@ pub struct ResourceUsage {
 
 /// The protocol in which the hub and our agent talk. Raise it only when one could misread the other: a cluster whose
 /// agent has another number is paused until it is upgraded.
-pub const AGENT_PROTOCOL: i32 = 1;
+pub const AGENT_PROTOCOL: i32 = 2;
 
 /// Status that one agent reported.
 #[derive(Serialize, Deserialize, Clone, Debug, PartialEq, Default, JsonSchema)]

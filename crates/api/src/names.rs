@@ -13,6 +13,8 @@ pub const GUARD: &str = "windlass-appliedworks";
 /// Name of the agent's Deployment, ServiceAccount, ClusterRole, ClusterRoleBinding and Lease on a member. Those with a
 /// namespace are in [`HUB_NAMESPACE`].
 pub const AGENT: &str = "windlass-agent";
+/// The namespace on the hub that has the values of the Secrets in snapshots, in Addons and in cluster-scoped apps.
+pub const SECRETS_NAMESPACE: &str = "windlass-secrets";
 /// The namespace on the hub that has the agents' ServiceAccounts. Each is named after its cluster.
 pub const AGENTS_NAMESPACE: &str = "fleet-agents";
 /// Name of the ConfigMap on a member, in [`HUB_NAMESPACE`], that has the cluster's custom properties.

@@ -1,18 +1,18 @@
 //! The content of resource snapshots. It is fetched when a binding needs it, unless the hub has just written it. It
-//! is shared while it is in use.
+//! is shared while it is in use. It has the values of its Secrets, or references in place of those that are missing.
 
 use std::collections::HashMap;
 use std::sync::{Arc, Weak};
 
+use kube::ResourceExt;
 use kube::core::ObjectMeta;
-use kube::{Client, ResourceExt};
 use parking_lot::Mutex;
 use serde_json::Value;
 use windlass_api::ObjectKey;
 use windlass_api::collections::StableSort;
 use windlass_api::raw::stored_size;
 use windlass_api::scoped::{Snapshot, SnapshotMeta};
-use windlass_cluster::ApiError;
+use windlass_cluster::{ApiError, Writer};
 use windlass_plan::catalog::{Catalog, Listed};
 use windlass_plan::content::{Content, hashes_of, sources_of};
 use windlass_plan::identifier::id_of;
@@ -24,10 +24,12 @@ use windlass_plan::selection::order;
 use windlass_plan::selection::rules::ApiFilter;
 use windlass_plan::snapshots::Group;
 use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_render::secret_values::{SecretValues, has_references};
 
 use crate::caches::scoped::api_in;
 use crate::decisions::ReconcileDecision;
 use crate::history::StoredObjectVersion;
+use crate::secret_values;
 use crate::world::World;
 
 /// How many contents stay in memory for a placement whose clusters run many versions.
@@ -37,7 +39,7 @@ const MOST_KEPT: usize = 3;
 #[derive(Clone)]
 pub(crate) struct Contents {
     world: World,
-    client: Client,
+    writer: Writer,
     /// The filter for objects that envelopes must not contain.
     filter: Arc<ApiFilter>,
     /// Contents by the UID of their master snapshot. They are freed when they are no longer used.
@@ -63,10 +65,10 @@ type FetchLock = Arc<tokio::sync::Mutex<()>>;
 impl Contents {
     /// Creates an empty store.
     #[must_use]
-    pub(crate) fn new(world: World, client: Client, filter: Arc<ApiFilter>) -> Self {
+    pub(crate) fn new(world: World, writer: Writer, filter: Arc<ApiFilter>) -> Self {
         Self {
             world,
-            client,
+            writer,
             filter,
             shared: Arc::default(),
             kept: Arc::default(),
@@ -174,7 +176,7 @@ impl Contents {
             let is_same = |it: &Snapshot| it.metadata.uid == part.metadata.uid;
             let part = match created.iter().position(is_same) {
                 Some(at) => Some(created.swap_remove(at)),
-                None => self.fetch(part).await?,
+                None => self.fetch_with_values(&placement, part).await?,
             };
             let Some(part) = part else { return Ok(None) };
             let sources = sources_of(&part);
@@ -184,6 +186,7 @@ impl Contents {
             }));
             objects.extend(part.spec.selected_resources.into_iter().map(|raw| raw.0));
         }
+        let is_whole = !objects.iter().any(has_references);
         let (hashes, bytes) = (hashes_of(&objects), stored_size(&objects));
         self.record_size(&placement, SnapshotSize { index, bytes });
         let mut opened = render::open_stored(group, objects, &origins, &self.filter);
@@ -192,7 +195,10 @@ impl Contents {
             .selected
             .stable_sort_by_key(|object| order::key(&id_of(object)));
         let content = Arc::new(opened.into_content(placement, index, group, hashes));
-        self.register_shared(uid, &content);
+        // The next reader looks for missing values again.
+        if is_whole {
+            self.register_shared(uid, &content);
+        }
         Ok(Some(content))
     }
 
@@ -216,10 +222,14 @@ impl Contents {
     ///
     /// # Errors
     /// The hub's API server did not answer.
-    pub(crate) async fn objects(&self, group: &Group) -> Result<Vec<Value>, ApiError> {
+    pub(crate) async fn objects(
+        &self,
+        placement: &ObjectKey,
+        group: &Group,
+    ) -> Result<Vec<Value>, ApiError> {
         let mut objects = Vec::new();
         for part in group.objects() {
-            let part = self.fetch(part).await?;
+            let part = self.fetch_with_values(placement, part).await?;
             let raw = part.map(|part| part.spec.selected_resources);
             objects.extend(raw.unwrap_or_default().into_iter().map(|raw| raw.0));
         }
@@ -349,9 +359,41 @@ impl Contents {
         shared.insert(uid.to_owned(), Arc::downgrade(content));
     }
 
+    /// If the copy of the values is lost, the placement's selection may still have them, and they are copied again.
+    async fn fetch_with_values(
+        &self,
+        placement: &ObjectKey,
+        meta: &SnapshotMeta,
+    ) -> Result<Option<Snapshot>, ApiError> {
+        let Some(mut part) = self.fetch(meta).await? else {
+            return Ok(None);
+        };
+        secret_values::reveal_snapshot(self.writer.client(), &mut part).await?;
+        let is_whole = |part: &Snapshot| {
+            !part
+                .spec
+                .selected_resources
+                .iter()
+                .any(|it| has_references(&it.0))
+        };
+        if !is_whole(&part)
+            && let Some(decision) = self.world.decisions.last(placement)
+            && let Some(selection) = &decision.selection
+        {
+            let values = SecretValues::of(selection.manifests.iter().map(|it| &it.object));
+            secret_values::objects_mut(&mut part).for_each(|it| values.reveal(it));
+            if is_whole(&part)
+                && let Some(copy) = secret_values::split_snapshot(placement, &mut part.clone())
+            {
+                secret_values::write(&self.writer, &copy).await?;
+            }
+        }
+        Ok(Some(part))
+    }
+
     async fn fetch(&self, meta: &SnapshotMeta) -> Result<Option<Snapshot>, ApiError> {
         let namespace = meta.metadata.namespace.as_deref().unwrap_or_default();
-        api_in(self.client.clone(), namespace)
+        api_in(self.writer.client().clone(), namespace)
             .get_opt(&meta.name_any())
             .await
             .map_err(ApiError::from_kube)

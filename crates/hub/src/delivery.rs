@@ -18,6 +18,7 @@ pub(crate) mod kept;
 mod late_hooks;
 mod migrate;
 mod old_failures;
+mod own_values;
 mod prepare;
 mod pull;
 mod push;
@@ -181,6 +182,7 @@ impl Delivery {
         self.world.awaited.forget(key);
         self.errors.forget(key);
         self.pull.forget(key);
+        self.world.addons.own_values.forget(key);
         self.lanes.cancel_wait(key);
         self.wake_dependencies(key);
         Next::Event

@@ -13,6 +13,7 @@
 //! | module | what it does |
 //! |---|---|
 //! | `heartbeat`, `rate_limit`, `own_statuses`, `fleet_changes`, `failovers`, `log_inbox`, `queues`, `lanes`, `awaited`, `confirmed`, `installed`, `decisions`, `dependents`, `retainers`, `history`, `image_sets`, `owner` | heartbeats, queues, rate limits and owner references; the failover rate limit; statuses that wait for agents; the check of the installed CRDs and rights; what placements have decided, what their snapshots contain, and which images their clusters get |
+//! | `secret_values` | the Secrets with the values of envelopes, snapshots and Works |
 //! | `observe`, `worker` | metrics, events, log lines, traces; the loop around every actor |
 //! | `caches` | watched objects by kind, with indexes |
 //! | `restores` | how a hub without leader election notices a restore |
@@ -104,6 +105,7 @@ mod rate_limit;
 mod restores;
 mod retainers;
 pub mod run;
+pub mod secret_values;
 mod select;
 mod storage;
 mod triggers;

@@ -34,6 +34,7 @@ use crate::observe::Observer;
 use crate::override_snapshots::OverrideActor;
 use crate::placement::actor::Actor;
 use crate::queues::Queues;
+use crate::secret_values;
 use crate::select::{Resources, SelectionCaller};
 use crate::storage::StorageMetricSource;
 use crate::world::World;
@@ -245,7 +246,7 @@ impl HubControllers {
         let confinement = options.filter.confinement().clone();
         let filter = options.filter.with_renders(world.addons.renders());
         let filter = Arc::new(filter);
-        let contents = Contents::new(world.clone(), client.clone(), Arc::clone(&filter));
+        let contents = Contents::new(world.clone(), writer.clone(), Arc::clone(&filter));
         let storage = StorageMetricSource {
             caches: setup.caches.clone(),
             world: world.clone(),
@@ -323,7 +324,10 @@ impl Controllers for HubControllers {
     async fn check(&self, process: &Process) -> Result<(), HubError> {
         if self.start_check == StartCheck::Full {
             let client = process.setup.client.clone();
-            installed::check_rights(&Writer::new(client, FIELD_MANAGER)).await?;
+            let hub = Writer::new(client, FIELD_MANAGER);
+            installed::check_rights(&hub).await?;
+            self.members
+                .set_may_read_secrets(installed::may_read_secrets(&hub).await);
         }
         Ok(())
     }
@@ -340,6 +344,12 @@ impl Controllers for HubControllers {
         workers.spawn_many("clusters", CLUSTER_WORKERS, || self.members.clone().work());
         lead.leads().await;
         process.setup.caches.wait_until_healthy().await;
+        // A GitOps tool needs the namespace before it can apply the first app with a Secret.
+        if self.start_check == StartCheck::Full
+            && let Err(error) = secret_values::create_namespace(&process.writer).await
+        {
+            tracing::warn!(%error, "can't create the namespace for the values of Secrets");
+        }
         self.members.lead();
         self.world.addons.lead();
         self.world.observer.lead();

@@ -1,16 +1,16 @@
-//! What our agent and the hub told each other before they had a protocol number.
+//! What our agent and the hub told each other in earlier protocols.
 //!
 //! | release | its agent reports | protocol |
 //! |---|---|---|
 //! | 087f31fc | `Joined` with a message that starts with "Windlass agent" | 0: it lacks hooks and packs |
 //! | 4e4f1c5a | also a reason of its own in `Healthy` | 0: it restarts no workloads, and overwrites a chart's CRDs |
-//! | d42ee3e8 | also the condition `RestartsWorkloads` | 1 |
+//! | d42ee3e8 | also the condition `RestartsWorkloads` | 1: it can't follow references to the values of Secrets |
 //!
-//! An agent with protocol 1 reads the orders of all these hubs. They know it by the three signs above, and their CRDs
-//! drop its number. So it must report those signs for as long as it has protocol 1.
+//! Agents are upgraded first, so today's agent reads the orders of all these hubs. They know it by the three signs
+//! above, and their CRDs drop its number. So it must report those signs.
 
 use serde_json::Value;
-use windlass_api::member::AgentStatus;
+use windlass_api::member::{AGENT_PROTOCOL, AgentStatus};
 use windlass_api::registry::{condition_types, reasons};
 use windlass_status::conditions::{find, is_true};
 
@@ -46,11 +46,11 @@ fn implied_protocol(agent: &AgentStatus) -> Option<i32> {
 pub fn upgrade_order(order: &mut Value) {
     let Some(order) = order
         .as_object_mut()
-        .filter(|it| !it.contains_key("protocol"))
+        .filter(|it| it.get("protocol").is_none_or(|it| *it == FIRST_NUMBERED))
     else {
         return;
     };
-    order.insert("protocol".to_owned(), FIRST_NUMBERED.into());
+    order.insert("protocol".to_owned(), AGENT_PROTOCOL.into());
     // These names kept a version from agents that would have misread it.
     if let Some(Value::Object(task)) = order.get_mut("task")
         && let Some(version) = task

@@ -10,6 +10,7 @@ use windlass_api::registry::keys;
 use windlass_api::scoped::Snapshot;
 use windlass_migrate::snapshot::ResourceHashes;
 use windlass_render::manifest::{Manifest, Source};
+use windlass_render::secret_values::concealed_manifest;
 
 use crate::identifier::{id_of, identifier_in};
 use crate::selection::order;
@@ -34,6 +35,15 @@ pub struct Content {
     pub selected: Vec<ResourceIdentifier>,
     /// Errors in envelopes. If there are any, nothing is placed.
     pub problems: Vec<String>,
+}
+
+impl Content {
+    /// With references in place of the values of Secrets. Anybody can compare versions in that form.
+    #[must_use]
+    pub fn concealed(mut self) -> Self {
+        self.manifests = self.manifests.iter().map(concealed_manifest).collect();
+        self
+    }
 }
 
 /// Hashes of objects in any order.

@@ -119,7 +119,7 @@ pub fn placed<'a>(selected: impl Iterator<Item = &'a Value>) -> Vec<ObjectId<'a>
 
 /// The manifests that an envelope places, or else the object itself.
 pub fn manifests_or_self(object: &Value) -> impl Iterator<Item = &Value> {
-    let is_envelope = kind_of(object).is_some();
+    let is_envelope = is_envelope(object);
     let data = object["data"].as_object().filter(|_| is_envelope);
     let own = Some(object).filter(|_| !is_envelope);
     let inner = data.into_iter().flat_map(|it| it.values());
@@ -265,6 +265,10 @@ fn is_allowed_in_any_namespace(envelope: &EnvelopeIdentifier, id: &ObjectId<'_>)
         && !is_own
         && id.namespace.is_some_and(is_placed)
         && is_cluster_scoped(id.group, id.kind) != Some(true)
+}
+
+pub(crate) fn is_envelope(object: &Value) -> bool {
+    kind_of(object).is_some()
 }
 
 fn kind_of(object: &Value) -> Option<EnvelopeType> {

@@ -9,8 +9,12 @@
 //! | a copy: it contains a kept or derived value, or its SHA-256 | the hub's | the hub's, with the cluster's values inside |
 //! | derived in another way, such as a hash | the hub's | the cluster's; a conflict if it is missing or must change |
 //!
+//! With [`own`], the hub's values are those that it has rendered for that cluster.
+//!
 //! Certificates and keys only fit each other. So it is also a conflict if a cluster has some of its own, and would get
 //! others from the hub.
+
+pub mod own;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -59,6 +63,15 @@ pub struct GeneratedFields {
     /// A higher number than the cluster's replaces the kept values. So no rollback does.
     #[serde(skip_serializing_if = "is_zero")]
     pub rotation: u64,
+    /// The Addon that the hub renders [for each cluster](own). Empty if all new clusters get the hub's values.
+    #[serde(skip_serializing_if = "String::is_empty")]
+    pub addon: String,
+    /// With an Addon: the kept values are still those that all new clusters get, because they are not rotated yet.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_shared: bool,
+    /// The digests and the lineage are those of the render for one cluster.
+    #[serde(skip_serializing_if = "std::ops::Not::not")]
+    pub is_own: bool,
 }
 
 #[expect(
@@ -181,6 +194,21 @@ impl ObjectWithGeneratedFields {
         GeneratedFields::of(&self.live.as_ref()?.object)
     }
 
+    /// Takes what the other object's marks say about its values, which are one cluster's.
+    fn adopt_own_marks(&mut self) {
+        let Some(own) = self.live_generated_fields() else {
+            return;
+        };
+        let marks = &mut self.generated;
+        for (pointer, digest) in &mut marks.derived {
+            *digest = own.derived.get(pointer).unwrap_or(digest).clone();
+        }
+        (marks.digests, marks.settings) = (own.digests, own.settings);
+        (marks.lineage, marks.derived_from) = (own.lineage, own.derived_from);
+        marks.is_own = true;
+        marks.write_to(&mut self.object);
+    }
+
     fn is_rotated(&self) -> bool {
         let recorded = self.live_generated_fields().map(|it| it.rotation);
         let is_ours = self.live.as_ref().is_some_and(|it| it.is_ours);
@@ -274,6 +302,15 @@ impl ObjectWithGeneratedFields {
 /// # Errors
 /// Values that belong together would not match. The message has no value in it.
 pub fn preserve_live_values(all: &mut [ObjectWithGeneratedFields]) -> Result<(), String> {
+    // A preview has no render for the cluster, and must not take the hub's values for a change of the chart.
+    for marked in all
+        .iter_mut()
+        .filter(|it| !it.generated.is_own && !it.is_rotated())
+    {
+        if marked.live_generated_fields().is_some_and(|it| it.is_own) {
+            marked.adopt_own_marks();
+        }
+    }
     let mut replacements = TextReplacements::default();
     if let Some(own) = preserve_kept_fields(all, &mut replacements)? {
         for marked in all.iter_mut() {

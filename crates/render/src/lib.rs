@@ -28,6 +28,8 @@
 //!   `crates/plan/src/planner/left_data.rs`; in previews: `crates/hub/src/preview/deletions/data.rs`.
 //! - **When a CRD from a chart's `crds/` is applied:** the table in `chart_crds.rs`; on a cluster:
 //!   `crates/member/src/sync/inspect/chart_crds.rs`.
+//! - **Which fields are kept out of custom resources:** the table in `secret_values.rs`; the reads and writes:
+//!   `crates/hub/src/secret_values.rs`.
 //! - **What clusters add by themselves:** the table in `added.rs`.
 //! - **Which version a cluster has, and whether this hub may change it:** `revision.rs`; what is reported:
 //!   `crates/plan/src/binding_status/kept.rs`.
@@ -66,6 +68,7 @@ pub mod replicas;
 pub mod report;
 pub mod revision;
 mod scope;
+pub mod secret_values;
 pub mod services;
 pub mod spelling;
 mod subject;

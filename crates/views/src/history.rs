@@ -15,6 +15,7 @@ use windlass_api::version::VersionName;
 use windlass_api::{Time, labels, text};
 use windlass_plan::images::{self, Images};
 use windlass_render::manifest::Manifest;
+use windlass_render::secret_values::conceal;
 use windlass_status::decisions::paused_condition;
 use windlass_status::runs::{emptied_clusters, has_succeeded, is};
 
@@ -102,6 +103,7 @@ fn objects_by_name(parts: Vec<Snapshot>) -> ObjectsByName {
         .map(|it| Manifest::of_snapshot(it.object))
     {
         remove_tracking_marks(&mut manifest.object);
+        conceal(&mut manifest.object);
         objects.insert(manifest.id.to_string(), manifest.object);
     }
     objects

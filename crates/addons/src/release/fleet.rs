@@ -165,6 +165,14 @@ impl FleetVariants {
 }
 
 impl VariantGroup {
+    /// For values without placeholders.
+    pub(super) fn of_values(values: Vec<Value>) -> Self {
+        Self {
+            values,
+            ..Self::default()
+        }
+    }
+
     fn of(
         rules: Vec<String>,
         values: Vec<Value>,

@@ -75,6 +75,7 @@ impl Rotations {
 
 /// What the runs of one variant have shown ([`super::variant`]).
 pub(super) struct VariantRuns<'a> {
+    pub addon: &'a str,
     /// The Addon's values, and those of the variant's rules.
     pub values: &'a [Value],
     pub previous: &'a [Value],
@@ -145,7 +146,19 @@ pub(super) fn mark_generated_values(
         .iter()
         .flat_map(|(at, mark)| mark.kept.iter().map(|it| objects[*at].pointer(it)));
     let derived_from = short_digest(&json!(Vec::from_iter(kept)));
+    let shared = BTreeSet::from_iter(
+        marks
+            .iter()
+            .filter(|(at, mark)| evidence.is_shared(&objects[**at], mark))
+            .map(|it| *it.0),
+    );
+    let has_own = marks
+        .iter()
+        .any(|(at, mark)| !mark.kept.is_empty() && !shared.contains(at));
     for (at, mut mark) in marks {
+        if has_own {
+            (mark.addon, mark.is_shared) = (evidence.addon.to_owned(), shared.contains(&at));
+        }
         if !mark.derived.is_empty() {
             mark.derived_from.clone_from(&derived_from);
         }
@@ -189,6 +202,17 @@ impl VariantRuns<'_> {
         let previous = self.previous_object(object);
         let previous = previous.filter(|it| !self.rotations.is_due(it));
         previous.and_then(GeneratedFields::of).unwrap_or_default()
+    }
+
+    /// Whether an object keeps values that all clusters have got. Only a rotation gives each its own.
+    fn is_shared(&self, object: &Value, mark: &GeneratedFields) -> bool {
+        let previous = self
+            .previous_object(object)
+            .filter(|it| !self.rotations.is_due(it));
+        let previous = previous.map(normalize_string_data).unwrap_or_default();
+        let inherited = self.inherited_marks(object);
+        mark.kept.iter().any(|it| previous.pointer(it).is_some())
+            && (inherited.addon.is_empty() || inherited.is_shared)
     }
 
     fn add_lineage(&self, object: &Value, mark: &mut GeneratedFields) {

@@ -31,13 +31,6 @@ pub fn render_notes(options: &RenderOptions, status: &AddonStatus) -> Vec<String
         .generated_values
         .as_deref()
         .unwrap_or_default();
-    if !generated.is_empty() {
-        notes.push(format!(
-            "Each cluster keeps the generated values in {}, but all new clusters get the same ones; to avoid that, \
-             create the object on a cluster first, or let the chart use an existing Secret.",
-            text::some_of(generated, 2)
-        ));
-    }
     let is_generated = |name: &&String| {
         generated
             .iter()

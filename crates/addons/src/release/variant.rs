@@ -326,6 +326,7 @@ pub(super) async fn render(
     let checksums = proof.checksums;
     proof::add_variables_to_checksums(&checksums, &mut content.objects);
     let evidence = VariantRuns {
+        addon: release_request.addon,
         values: &[
             slice::from_ref(&release_request.request.values),
             &group.values,

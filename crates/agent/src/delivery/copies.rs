@@ -338,6 +338,8 @@ fn decode(bytes: &[u8]) -> Option<StoredDesiredState> {
 
 #[cfg(test)]
 mod tests {
+    use windlass_render::secret_values::SecretValues;
+
     use super::*;
 
     #[test]
@@ -347,6 +349,7 @@ mod tests {
             StoredDesiredState {
                 order: seed.to_owned(),
                 works: lines.map(|it| it.to_string()).collect(),
+                values: SecretValues::default(),
             }
         };
         let (old, new) = (

@@ -6,9 +6,11 @@ use std::sync::{Arc, Weak};
 use parking_lot::Mutex;
 use serde_json::json;
 use windlass_api::class::HealthRule;
+use windlass_api::collections::CollectMap;
 use windlass_health::Rules;
-use windlass_plan::works::agent::order::{AgentOrder, OrderId, Task, Version};
+use windlass_plan::works::agent::order::{AgentOrder, OrderId, Placed, Task, Version};
 use windlass_render::manifest::Manifest;
+use windlass_render::secret_values::first_with_references;
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
 
@@ -21,6 +23,8 @@ pub(super) struct LoadedDesiredState {
     pub manifests: Arc<[Arc<Manifest>]>,
     /// For each manifest, the index of its Work in the desired state.
     pub works: Vec<Option<usize>>,
+    /// By the index of a Work: one of its objects whose values are missing. Nothing may be applied then.
+    pub lacking: BTreeMap<usize, String>,
     /// The compiled health rules, or why they don't compile.
     pub rules: Result<Option<Arc<Rules>>, String>,
 }
@@ -31,7 +35,7 @@ impl LoadedDesiredState {
         stored: &StoredDesiredState,
         compiled: &CompiledRulesCache,
     ) -> Option<Arc<Self>> {
-        let (id, desired_state) = (
+        let (id, mut desired_state) = (
             OrderId::of(&stored.order)?,
             AgentOrder::parse(&stored.order).ok()?,
         );
@@ -48,11 +52,27 @@ impl LoadedDesiredState {
             }
             _ => (Vec::new(), Ok(None)),
         };
+        let mut lacking = Vec::new();
+        for object in desired_state
+            .late_hooks
+            .iter_mut()
+            .flat_map(|it| it.objects_mut())
+        {
+            stored.values.reveal(object);
+            lacking.extend(first_with_references([&*object]).map(|it| (0, it)));
+        }
+        let reveal = |placed: &Placed| {
+            let manifest = stored.values.revealed(&placed.manifest);
+            lacking.extend(placed.work.zip(first_with_references([&manifest.object])));
+            manifest
+        };
+        let manifests = placed.iter().map(reveal).collect();
         Some(Arc::new(Self {
             id,
             desired_state,
             works: placed.iter().map(|it| it.work).collect(),
-            manifests: placed.into_iter().map(|it| it.manifest).collect(),
+            manifests,
+            lacking: lacking.into_iter().collect_map(),
             rules,
         }))
     }

@@ -18,6 +18,7 @@ use windlass_plan::works::agent::question::Answer;
 use windlass_plan::works::agent::report::AgentReport;
 use windlass_plan::works::meta::written;
 use windlass_render::parent::Parent;
+use windlass_render::secret_values::SecretValues;
 use windlass_status::digest::Digest;
 
 /// Index of Works: their placement.
@@ -66,12 +67,15 @@ pub(super) struct HubWorkStatus {
 }
 
 /// A desired state with the manifests of its Works: all that the agent needs to carry it out.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub(super) struct StoredDesiredState {
     /// The text of the desired state.
     pub order: String,
     /// For each Work of the desired state, its manifests as a JSON array.
     pub works: Vec<String>,
+    /// The values that these refer to.
+    #[serde(default, skip_serializing_if = "SecretValues::is_empty")]
+    pub values: SecretValues,
 }
 
 impl HubWork {
@@ -202,6 +206,7 @@ pub(super) fn assemble_desired_state(
     Some(StoredDesiredState {
         order: desired_state,
         works,
+        values: SecretValues::default(),
     })
 }
 

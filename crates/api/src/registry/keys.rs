@@ -446,6 +446,16 @@ entries! {
             /// The reserved namespaces that its objects may be in, separated by commas.
             RESERVED_NAMESPACES = "windlass.dev/reserved-namespaces", Annotation(List);
         }
+        on "a [Secret with the values of other objects](secrets.md)" by "`place`, or the hub" {
+            /// What refers to it: `app`, `addon`, `snapshot`, `work` or `cluster`. No placement selects it.
+            VALUES_FOR = "windlass.dev/values-for", Label(Enum);
+            /// Its `type`.
+            VALUES_SECRET_TYPE = "windlass.dev/values", Identifier;
+        }
+        on "a resource snapshot, an Addon's envelope or a Work" by "the hub" {
+            /// Digest of [the values that it refers to](secrets.md). Absent if it has no references.
+            SECRET_VALUES = "windlass.dev/secret-values", Annotation(Digest);
+        }
         on "a [Secret whose source is in an app's files](place.md#secrets-from-the-hub)" by "`place`, through that source" {
             /// Digests of the Secret's name and of its source. The placement's first selector lists the same value.
             SECRET_SOURCE = "windlass.dev/secret-source", Label(Digest);

@@ -5,11 +5,13 @@ mod missing;
 use std::collections::{BTreeMap, BTreeSet};
 use std::path::PathBuf;
 
+use k8s_openapi::api::core::v1::Secret;
 use kube::core::DynamicObject;
 use kube::{Api, Client, ResourceExt};
 use serde_json::{Value, json};
 use windlass_api::addon::{self, Addon, AddonRepository};
 use windlass_api::collections::StableSort;
+use windlass_api::registry::keys;
 use windlass_api::scoped::{Placement, Scope};
 use windlass_api::{CLUSTER_GROUP, ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION, crd};
 use windlass_cluster::cache::once;
@@ -20,6 +22,8 @@ use windlass_plan::selection::matcher;
 use windlass_plan::selection::proposed::{ProposedObjects, kind_of};
 use windlass_plan::selection::rules::ApiFilter;
 use windlass_render::ObjectId;
+use windlass_render::fields::{is_secret, label};
+use windlass_render::secret_values::SecretValues;
 
 use super::files::{Files, Others, is_gate_input, simulate_admission};
 use super::input::{self, Input};
@@ -138,6 +142,15 @@ impl ProposedFiles {
                     .push(format!("can't render Addon {name}: {why}")),
             }
         }
+        // A dry run would need the right to write them, and would show them to the API server's audit log.
+        let is_values = |it: &mut Value| is_secret(it) && label(it, keys::VALUES_FOR).is_some();
+        for secret in self.objects.extract_if(.., is_values) {
+            let secret: Secret = serde_json::from_value(secret)
+                .map_err(|_| "a Secret with an app's values is not valid")?;
+            proposed
+                .secret_values
+                .insert(ObjectKey::of(&secret), SecretValues::in_secret(secret));
+        }
         let storing = DryRunApplier {
             hub,
             discovery: Discovery::new(client.clone()),
@@ -165,7 +178,7 @@ impl ProposedFiles {
         let bare = Vec::from_iter(missing.map(
             |name| json!({"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": name}}),
         ));
-        self.objects.extend(bare.into_iter().chain(draft.envelopes));
+        self.objects.extend(bare.into_iter().chain(draft.objects));
         self.files.placements.extend(draft.manifest.map(|mut it| {
             it["apiVersion"] = json!(format!("{PLACEMENT_GROUP}/{STORAGE_VERSION}"));
             it["kind"] = json!("ClusterResourcePlacement");

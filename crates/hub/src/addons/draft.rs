@@ -23,6 +23,7 @@ use windlass_plan::selection::rules::ApiFilter;
 use windlass_status::digest::Digest;
 
 use super::choice::{ChosenVersion, choose_version_among};
+use super::previous::PreviousRender;
 use super::rendering::{self, PackedRender, outcome_message};
 use super::{envelopes, placement, source};
 use crate::caches::addons::addon_placement_name;
@@ -34,7 +35,8 @@ pub struct AddonPreview {
     pub placement: String,
     /// The manifest of that placement, if the hub creates it.
     pub manifest: Option<Value>,
-    pub envelopes: Vec<Value>,
+    /// The envelopes, and the Secrets with their values.
+    pub objects: Vec<Value>,
     /// The namespaces that the hub would create.
     pub namespaces: BTreeSet<String>,
     pub listing: Listing,
@@ -98,6 +100,12 @@ impl AddonPreviewer<'_> {
                 .map_err(|it| api_error_message(&it))?;
             missing.extend(live.is_none().then_some(name));
         }
+        let mut objects = Vec::new();
+        for (envelope, entry) in made.envelopes.iter().zip(&listed) {
+            let mut object = envelope.object(&mark, listed.len());
+            objects.extend(envelopes::split_values(&mut object, entry, &mark).map(|it| json!(it)));
+            objects.push(object);
+        }
         Ok(Some(AddonPreview {
             manifest: inline.map(|it| {
                 json!(placement::desired_placement(
@@ -109,11 +117,7 @@ impl AddonPreviewer<'_> {
                 ))
             }),
             placement: name,
-            envelopes: made
-                .envelopes
-                .iter()
-                .map(|it| it.object(&mark, listed.len()))
-                .collect(),
+            objects,
             namespaces: missing,
             listing: Listing {
                 addon: mark.addon,
@@ -137,10 +141,7 @@ impl AddonPreviewer<'_> {
         let is_same = is_on_hub
             && before.is_some_and(|it| it.repository == asked.repository && it.name == asked.name);
         let previous = match is_same {
-            true => self
-                .read_previous_objects(known)
-                .await
-                .map_err(|it| api_error_message(&it))?,
+            true => self.read_previous_objects(addon, known).await?,
             false => Vec::new(),
         };
         let client = self.hub.client();
@@ -175,18 +176,24 @@ impl AddonPreviewer<'_> {
     }
 
     /// The objects of the last render, whose generated values the next one keeps.
-    async fn read_previous_objects(&self, known: &AddonStatus) -> Result<Vec<Value>, ApiError> {
-        let mut objects = Vec::new();
+    async fn read_previous_objects(
+        &self,
+        addon: &Addon,
+        known: &AddonStatus,
+    ) -> Result<Vec<Value>, String> {
+        let mut all = Vec::new();
         for listed in known.envelopes.iter().flatten() {
-            let kind = envelopes::envelope_api_resource(listed);
-            let live = self
-                .hub
-                .get_dyn(&kind, listed.namespace.as_deref(), &listed.name)
-                .await?;
-            let data = live.as_ref().and_then(|it| it.data["data"].as_object());
-            objects.extend(data.into_iter().flat_map(|it| it.values()).cloned());
+            let live = envelopes::read(self.hub, listed).await;
+            all.extend(
+                live.map_err(|it| api_error_message(&it))?
+                    .map(|it| it.object),
+            );
         }
-        Ok(objects)
+        let previous = PreviousRender::of(addon, all, true);
+        match previous.lost_values {
+            Some(lost) => Err(format!("{lost}; you need the right to get them")),
+            None => Ok(previous.objects),
+        }
     }
 
     async fn fetch_archive(

@@ -2,10 +2,11 @@
 //! and reads the content once per resourceVersion.
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::slice;
 use std::sync::Arc;
 
 use futures::{StreamExt, stream};
-use k8s_openapi::api::core::v1::Namespace;
+use k8s_openapi::api::core::v1::{Namespace, Secret};
 use kube::ResourceExt;
 use kube::core::{ApiResource, DynamicObject};
 use serde_json::{Value, json};
@@ -15,14 +16,19 @@ use windlass_api::ObjectKey;
 use windlass_api::addon::{Addon, RenderedEnvelope};
 use windlass_api::collections::CollectMap;
 use windlass_api::registry::{keys, reasons};
-use windlass_cluster::{ApiError, Propagation};
+use windlass_cluster::{ApiError, Propagation, Writer};
 use windlass_plan::selection::renders::{content, kind_of};
+use windlass_render::fields::annotate;
+use windlass_render::secret_values::{
+    SecretValues, ValuesSecret, conceal, concealed, has_references,
+};
 use windlass_status::digest::Digest;
 
 use super::addon::AddonActor;
 use super::owner::{has_same_name, is_owned_by};
 use crate::caches::addons::DynamicObjectMeta;
 use crate::owner::owner_reference;
+use crate::secret_values;
 
 /// Maximum number of envelopes written at the same time.
 const AT_ONCE: usize = 4;
@@ -32,7 +38,7 @@ pub(super) fn status_entries(envelopes: &[Envelope]) -> Vec<RenderedEnvelope> {
     let listed = envelopes.iter().map(|envelope| RenderedEnvelope {
         namespace: envelope.namespace.clone(),
         name: envelope.name.clone(),
-        digest: content(&json!({"data": envelope.data})).to_string(),
+        digest: content(&concealed(&envelope.to_selected_object())).to_string(),
     });
     listed.collect()
 }
@@ -93,19 +99,72 @@ async fn is_up_to_date(
     if let Some(digest) = actor.seen.get(&name, envelope, &version) {
         return Ok(digest.is(&envelope.digest));
     }
-    let (kind, namespace) = (
-        envelope_api_resource(envelope),
-        envelope.namespace.as_deref(),
-    );
-    let read = actor.writer.get_dyn(&kind, namespace, &envelope.name);
-    let Some(live) = read.await? else {
+    let live = read(&actor.writer, envelope).await?;
+    let Some(live) = live.filter(|it| !has_references(&it.object)) else {
         return Ok(false);
     };
-    let digest = content(&live.data);
-    if let Some(version) = live.resource_version() {
-        actor.seen.put(&name, envelope, &version, digest);
+    if let Some(version) = live.object["metadata"]["resourceVersion"].as_str() {
+        actor.seen.put(&name, envelope, version, live.digest);
     }
-    Ok(digest.is(&envelope.digest))
+    Ok(live.digest.is(&envelope.digest))
+}
+
+/// An envelope on the hub.
+pub(super) struct LiveEnvelope {
+    /// With the values of its Secrets, unless they are missing or the caller may not read them.
+    pub object: Value,
+    /// Of the content as it is stored.
+    pub digest: Digest,
+}
+
+pub(super) async fn read(
+    hub: &Writer,
+    listed: &RenderedEnvelope,
+) -> Result<Option<LiveEnvelope>, ApiError> {
+    let (kind, namespace) = (envelope_api_resource(listed), listed.namespace.as_deref());
+    let Some(live) = hub.get_dyn(&kind, namespace, &listed.name).await? else {
+        return Ok(None);
+    };
+    let (digest, mut object) = (content(&live.data), json!(live));
+    secret_values::reveal(
+        hub.client(),
+        &values_secret(listed),
+        slice::from_mut(&mut object),
+    )
+    .await?;
+    Ok(Some(LiveEnvelope { object, digest }))
+}
+
+pub(super) fn values_secret(listed: &RenderedEnvelope) -> ValuesSecret {
+    ValuesSecret::of_addon(&key_of(listed))
+}
+
+/// Takes the values of Secrets out of an envelope, and returns the Secret for them; none if it has no values.
+pub(super) fn split_values(
+    envelope: &mut Value,
+    listed: &RenderedEnvelope,
+    mark: &Mark,
+) -> Option<Secret> {
+    let values = SecretValues::of([&*envelope]);
+    annotate(envelope, keys::SECRET_VALUES, &values.digest()?);
+    conceal(envelope);
+    let mut secret = values_secret(listed).with(&values);
+    secret.metadata.owner_references = Some(vec![mark.owner.clone()]);
+    Some(secret)
+}
+
+/// Deletes the Secret of an envelope, if it has one.
+async fn delete_values(actor: &AddonActor, meta: &DynamicObjectMeta) -> Result<(), ApiError> {
+    match meta.annotations().contains_key(keys::SECRET_VALUES) {
+        true => {
+            secret_values::delete(
+                &actor.writer,
+                &ValuesSecret::of_addon(&ObjectKey::of_metadata(&meta.metadata)),
+            )
+            .await
+        }
+        false => Ok(()),
+    }
 }
 
 /// Whether an envelope has both the Addon's label, for selection, and its owner reference, for garbage collection.
@@ -164,7 +223,8 @@ pub(super) fn find_listed_envelope(
         text(object, "/kind") == Some(kind_of(listed).kind)
             && text(object, "/metadata/name").as_deref() == Some(&*listed.name)
             && text(object, "/metadata/namespace") == listed.namespace
-            && content(object).is(&listed.digest)
+            && content(&concealed(object)).is(&listed.digest)
+            && !has_references(object)
     })?;
     let data = object.get("data")?.as_object()?;
     Some(Envelope {
@@ -257,8 +317,9 @@ pub(super) async fn write(
         .iter()
         .zip(status_entries(envelopes))
         .map(|(envelope, listed)| {
-            let object = envelope.object(&mark, envelopes.len());
-            async move { write_one(actor, addon, object, &listed).await }
+            let mut object = envelope.object(&mark, envelopes.len());
+            let values = split_values(&mut object, &listed, &mark);
+            async move { write_one(actor, addon, object, values, &listed).await }
         })
         .collect();
     let results: Vec<_> = stream::iter(writes)
@@ -271,7 +332,8 @@ pub(super) async fn write(
 async fn write_one(
     actor: &AddonActor,
     addon: &Addon,
-    object: serde_json::Value,
+    object: Value,
+    values: Option<Secret>,
     listed: &RenderedEnvelope,
 ) -> Result<(), ApiError> {
     let mut object: DynamicObject = serde_json::from_value(object).map_err(|error| {
@@ -291,6 +353,11 @@ async fn write_one(
     };
     if known.as_ref().is_some_and(is_marked) && is_up_to_date(actor, addon, listed).await? {
         return Ok(());
+    }
+    match (&values, &known) {
+        (Some(secret), _) => secret_values::write(&actor.writer, secret).await?,
+        (None, Some(known)) => delete_values(actor, known).await?,
+        (None, None) => {}
     }
     object.metadata.resource_version = known.and_then(|known| known.resource_version());
     let live = create_or_replace(actor, addon, object, listed).await?;
@@ -355,6 +422,7 @@ pub(super) async fn prune(
         {
             continue;
         }
+        delete_values(actor, &meta).await?;
         actor
             .writer
             .delete_dyn(

@@ -15,6 +15,7 @@ pub(crate) mod envelope_digests;
 mod envelopes;
 pub(crate) mod gates;
 mod last_render;
+mod own_values;
 mod owner;
 mod placement;
 mod previous;

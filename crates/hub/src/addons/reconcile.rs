@@ -9,6 +9,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use super::rendering::{is_render_in_status, render_matches_spec};
 use super::status::update_conditions;
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::Time;
@@ -82,6 +83,7 @@ impl AddonActor {
                 return Ok(next);
             }
         };
+        Box::pin(self.render_own_values(&addon)).await?;
         let mut known = addon.status.clone().unwrap_or_default();
         update_running_charts(&self.world, &addon, &mut known);
         let ungated = placement::ensure_gates(&self.world, &self.writer, &addon).await?;
@@ -331,7 +333,7 @@ impl AddonActor {
         let (Some((_, group)), Some(Ok(render))) = (groups.latest(), render) else {
             return Ok(false);
         };
-        let objects = self.contents.objects(group).await?;
+        let objects = self.contents.objects(&placement, group).await?;
         let found = listed
             .iter()
             .map(|listed| envelopes::find_listed_envelope(&objects, listed));
@@ -420,28 +422,6 @@ impl AddonActor {
             &render,
         )))
     }
-}
-
-/// Whether the status records the render with this digest.
-fn is_render_in_status(known: &AddonStatus, digest: Digest) -> bool {
-    let reported = known.render_digest.as_deref();
-    reported.is_some_and(|reported| digest.is(reported))
-}
-
-/// Whether the current render matches the Addon's spec, apart from newer versions in a range.
-fn render_matches_spec(addon: &Addon, known: &AddonStatus) -> bool {
-    let (Some(chart), Some(helm)) = (&known.chart_digest, &known.helm_version) else {
-        return false;
-    };
-    known.chosen_for.as_ref() == Some(&addon.spec.chart)
-        && is_render_in_status(
-            known,
-            release::digest(
-                &rendering::render_request(addon, chart.clone()),
-                &addon.spec.options,
-                helm,
-            ),
-        )
 }
 
 /// The input for Helm.

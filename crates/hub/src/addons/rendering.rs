@@ -251,6 +251,15 @@ async fn render_and_pack(
     let previous = actor
         .read_previous_render(addon, known.envelopes.as_deref().unwrap_or_default())
         .await?;
+    if let Some(lost) = previous.lost_values {
+        let message = format!(
+            "The Addon's resources stay as they are, because {lost}; restore those, or raise spec.rotations"
+        );
+        return Ok(Err(Outcome::Failed(
+            Why::new(reasons::GENERATED_VALUES_CONFLICT, message),
+            None,
+        )));
+    }
     let release_request = ReleaseRenderRequest {
         renderer: &actor.renderer,
         helm: job.helm,
@@ -283,6 +292,28 @@ async fn render_and_pack(
         }
         pack_release(&actor.filter, addon, &release_request, release)
     }))
+}
+
+/// Whether the status records the render with this digest.
+pub(super) fn is_render_in_status(known: &AddonStatus, digest: Digest) -> bool {
+    let reported = known.render_digest.as_deref();
+    reported.is_some_and(|reported| digest.is(reported))
+}
+
+/// Whether the current render matches the Addon's spec, apart from newer versions in a range.
+pub(super) fn render_matches_spec(addon: &Addon, known: &AddonStatus) -> bool {
+    let (Some(chart), Some(helm)) = (&known.chart_digest, &known.helm_version) else {
+        return false;
+    };
+    known.chosen_for.as_ref() == Some(&addon.spec.chart)
+        && is_render_in_status(
+            known,
+            release::digest(
+                &render_request(addon, chart.clone()),
+                &addon.spec.options,
+                helm,
+            ),
+        )
 }
 
 /// The version of the last render, unless that was of another chart.

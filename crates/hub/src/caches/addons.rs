@@ -2,6 +2,7 @@
 //! cached, and only of those in the hub's own namespace, whatever a repository refers to.
 
 mod last_renders;
+pub(crate) mod own_values;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
@@ -26,6 +27,7 @@ use windlass_cluster::{Cache, CacheOptions, CacheSet, Index, Queue, clock};
 use windlass_plan::selection::renders::{Listing, Renders};
 
 use self::last_renders::LastRenders;
+use self::own_values::OwnValues;
 use super::BY_PLACEMENT;
 use crate::caches::{indexed_options, unindexed_options};
 use crate::queues::{Queues, enqueue};
@@ -88,6 +90,7 @@ pub struct AddonCaches {
     pub(crate) wanted: Wanted,
     /// The renders of deleted Addons, for their `pre-delete` hooks.
     pub(crate) last_renders: LastRenders,
+    pub(crate) own_values: OwnValues,
 }
 
 impl AddonCaches {
@@ -184,6 +187,7 @@ impl AddonCaches {
             repositories,
             wanted,
             last_renders: LastRenders::default(),
+            own_values: OwnValues::default(),
         }
     }
 

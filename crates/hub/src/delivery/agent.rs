@@ -18,7 +18,7 @@ use windlass_plan::binding_status::clock::About;
 use windlass_plan::binding_status::report::{RemovalWait, ignored};
 use windlass_plan::planner::protection::level;
 use windlass_plan::removal;
-use windlass_plan::works::agent::order::{AgentOrder, Part, Task, Version, limits};
+use windlass_plan::works::agent::order::{AgentOrder, OrderId, Part, Task, Version, limits};
 use windlass_plan::works::agent::question::{Answer, Question};
 use windlass_plan::works::agent::report::{AgentReport, unreadable_report_message};
 use windlass_plan::works::layout::{layout, packed};
@@ -27,9 +27,11 @@ use windlass_plan::works::plan::{DesiredWorks, Item, Plan};
 use windlass_plan::works::read::{Seen, read};
 use windlass_render::deletion::{Protection, Want};
 use windlass_render::hooks::has_hooks;
+use windlass_render::hooks::late::LateHooks;
 use windlass_render::hooks::record::RolloutDirection;
 use windlass_render::parent::{Parent, Rival};
 use windlass_render::revision::{Kept, Unknown};
+use windlass_render::secret_values::{SecretValues, conceal};
 use windlass_render::sync::State;
 use windlass_status::conditions::{find, status};
 
@@ -107,6 +109,9 @@ impl Delivery {
             AgentResponse::Waits(left) => Ok(Next::After(left)),
             AgentResponse::Late => self.report_awaiting_agent(sending, &desired, &plan).await,
             AgentResponse::Report(report, again) => {
+                if report.lacks_values {
+                    self.pull.restore_values(&desired, &plan).await?;
+                }
                 // Surplus Works stay until this report, because they name the AppliedWorks that the agent takes over.
                 if matches!(report.state, State::Delivered(_)) {
                     let mut surplus = self.world.pull.works_of(cluster, &content.placement);
@@ -286,12 +291,24 @@ impl Delivery {
         desired_state.deletes_data = self
             .wants_for_removal(binding, live, mode)
             .removal_deletes_data();
-        let late_hooks = Box::pin(self.late_hooks(binding, live, mode)).await?;
+        let mut late_hooks = Box::pin(self.late_hooks(binding, live, mode)).await?;
+        let objects = late_hooks
+            .as_mut()
+            .map(LateHooks::objects_mut)
+            .unwrap_or_default();
+        let values = SecretValues::of(objects.iter().map(|it| &**it));
+        objects.into_iter().for_each(conceal);
         desired_state.late_hooks = late_hooks.map(Box::new);
         let desired_state = desired_state.text();
         let before = self.first_work(&desired, &plan);
         match &before {
             Some(head) => {
+                // The Work's own values are no longer needed, so those of the hooks take their place.
+                let is_due = head.order() != OrderId::of(&desired_state)
+                    || current_report(head, cluster).is_some_and(|it| it.lacks_values);
+                if is_due && !values.is_empty() {
+                    self.pull.write_values(head, &values).await?;
+                }
                 self.pull
                     .set_desired_state(head, &binding.name_any(), &desired_state)
                     .await?;

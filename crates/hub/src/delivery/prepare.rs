@@ -4,6 +4,7 @@ use std::ops::ControlFlow::{self, Break, Continue};
 use std::sync::Arc;
 use std::time::Duration;
 
+use windlass_api::names::SECRETS_NAMESPACE;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::{ObjectKey, values};
 use windlass_cluster::ApiError;
@@ -23,11 +24,13 @@ use windlass_plan::render::Refusal;
 use windlass_render::config::with_checksums;
 use windlass_render::hooks::record::RolloutDirection;
 use windlass_render::manifest::Manifest;
+use windlass_render::secret_values::first_with_references;
 use windlass_render::sync::ApplyTerms;
 use windlass_status::defaults::allows_overwrite;
 use windlass_status::digest::Digest;
 
 use super::health_rules::BindingHealthRules;
+use super::own_values::OwnValuesState;
 use super::{Delivery, PreparedDelivery};
 use crate::members::DeliveryKind;
 
@@ -113,7 +116,18 @@ impl Delivery {
                     Next::Backoff(Some(Duration::from_secs(1))),
                 )
             }
-            Some(content) if content.placement == key => return Ok(Continue(content)),
+            Some(content) if content.placement == key => {
+                let objects = content.manifests.iter().map(|it| &it.object);
+                let Some(object) = first_with_references(objects) else {
+                    return Ok(Continue(content));
+                };
+                (
+                    format!(
+                        "lacks the values of {object}; restore the Secrets in namespace {SECRETS_NAMESPACE}, or roll out a version that has them"
+                    ),
+                    Next::Backoff(Some(Duration::from_secs(1))),
+                )
+            }
             // A user who can edit bindings must not get access to what other placements contain.
             Some(_) => (
                 format!("belongs to another placement; name one of {key}"),
@@ -160,6 +174,17 @@ impl Delivery {
                 self.write_status(binding, about, |report| report.refused(&refusal))
                     .await?;
                 return Ok(Break(Next::Event));
+            }
+        };
+        let manifests = match Box::pin(self.add_own_values(binding, &content, manifests)).await? {
+            OwnValuesState::Added(manifests) => manifests,
+            OwnValuesState::Rendering => return Ok(Break(Next::Event)),
+            OwnValuesState::Failed(why) => {
+                self.pause_outdated_desired_state(binding, placement)
+                    .await?;
+                self.report_undeliverable(binding, format!("{why}; {UNCHANGED}"))
+                    .await?;
+                return Ok(Break(Next::Backoff(Some(Duration::from_secs(5)))));
             }
         };
         let Some(rules) = BindingHealthRules::of(&self.world.classes, placement, binding).await

@@ -1,7 +1,7 @@
 //! Finds out which rights the hub lacks on its own cluster. The list is `deploy/base/rights.yaml`, without the rights
 //! that only an optional feature needs.
 //!
-//! Two rules reviews usually show all of them. But only RBAC lists its rules there, so a right counts as missing only
+//! Three rules reviews usually show all of them. But only RBAC lists its rules there, so a right counts as missing only
 //! after an access review has denied it.
 
 use std::collections::BTreeSet;
@@ -13,7 +13,7 @@ use k8s_openapi::api::authorization::v1::{
 };
 use kube::core::ObjectMeta;
 use serde::Deserialize;
-use windlass_api::names::HUB_NAMESPACE;
+use windlass_api::names::{HUB_NAMESPACE, SECRETS_NAMESPACE};
 use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_cluster::{ApiError, Writer};
 
@@ -58,6 +58,7 @@ impl Right {
             ("namespaces" | "roles" | "rolebindings" | "internalmemberclusters" | "works", _) => {
                 is_write
             }
+            ("secrets", _) => self.namespace.is_none(),
             // For Addons.
             ("clusterresourceenvelopes" | "resourceenvelopes", _) => is_write,
             ("clusterresourceplacements", _) => ["create", "delete"].contains(&self.verb.as_str()),
@@ -84,7 +85,7 @@ impl Right {
             && (names.is_empty() || self.name.as_ref().is_some_and(|it| names.contains(it)))
     }
 
-    async fn is_denied(&self, hub: &Writer) -> Result<bool, ApiError> {
+    pub(super) async fn is_denied(&self, hub: &Writer) -> Result<bool, ApiError> {
         let (resource, subresource) = self.resource_and_subresource();
         let mut review = SelfSubjectAccessReview::default();
         review.spec.resource_attributes = Some(ResourceAttributes {
@@ -111,6 +112,16 @@ impl fmt::Display for Right {
             Some(namespace) => write!(f, " in {namespace}"),
             None => Ok(()),
         }
+    }
+}
+
+pub(super) fn read_secrets() -> Right {
+    Right {
+        group: String::new(),
+        resource: "secrets".to_owned(),
+        name: None,
+        namespace: None,
+        verb: "get".to_owned(),
     }
 }
 
@@ -162,14 +173,16 @@ async fn listed_rules(hub: &Writer, namespace: &str) -> Result<Vec<ResourceRule>
 
 /// The rights that the hub needs and lacks. Fails if the API server refuses to say.
 pub(super) async fn missing(hub: &Writer) -> Result<Vec<Right>, ApiError> {
-    let (everywhere, in_own_namespace) = futures::future::try_join(
+    let (everywhere, in_own_namespace, for_values) = futures::future::try_join3(
         listed_rules(hub, EMPTY_NAMESPACE),
         listed_rules(hub, HUB_NAMESPACE),
+        listed_rules(hub, SECRETS_NAMESPACE),
     )
     .await?;
     let mut unlisted = needed();
     unlisted.retain(|right| {
-        let rules = match right.namespace {
+        let rules = match right.namespace.as_deref() {
+            Some(SECRETS_NAMESPACE) => &for_values,
             Some(_) => &in_own_namespace,
             None => &everywhere,
         };

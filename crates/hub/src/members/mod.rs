@@ -30,6 +30,7 @@ mod tokens;
 mod trial;
 
 use std::collections::{BTreeMap, BTreeSet};
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
@@ -112,6 +113,8 @@ pub struct Members {
     /// By cluster: the UID of its MemberCluster, and whether its agent runs on the hub's own cluster.
     agent_places: Arc<DashMap<String, (Option<String>, bool)>>,
     identities: Arc<DashMap<String, replaced::SeenIdentity>>,
+    /// Whether the hub's rights are narrowed so that it can't let agents read Secrets.
+    lacks_secret_rights: Arc<AtomicBool>,
     /// Set once a list has filled `agent_places`.
     agents_located: Arc<OnceCell<()>>,
     /// When this process saw its first ResourcePlacement.
@@ -175,6 +178,7 @@ impl Members {
             identity: Arc::default(),
             elsewhere: Arc::default(),
             agent_places: Arc::default(),
+            lacks_secret_rights: Arc::default(),
             identities: Arc::default(),
             agents_located: Arc::default(),
             namespaces_asked: Arc::default(),

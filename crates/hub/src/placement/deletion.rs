@@ -33,6 +33,7 @@ use crate::caches::BY_PLACEMENT;
 use crate::caches::scoped::{api_in, get_live};
 use crate::installed::{crd_of, is_kind_deleted};
 use crate::observe::actors::kept;
+use crate::secret_values;
 
 /// The hub's finalizers, and KubeFleet's.
 const FINALIZERS: [&str; 2] = [labels::PLACEMENT_FINALIZER, labels::SCHEDULER_FINALIZER];
@@ -56,6 +57,7 @@ impl Actor {
                 .await?
         {
             self.mark_bindings_abandoned(&bindings).await?;
+            secret_values::delete_for_snapshots(&self.writer, &key, &[]).await?;
             let next = self.remove_finalizers(placement).await?;
             kept(&transition.reason);
             self.world.observer.record_event(placement, transition);
@@ -73,6 +75,7 @@ impl Actor {
             let held = self.report_wait_reason(&placement, &bindings).await?;
             return Ok(held.map_or(Next::Event, Next::After));
         }
+        secret_values::delete_for_snapshots(&self.writer, &key, &[]).await?;
         for snapshot in self.world.snapshots.under(BY_PLACEMENT, &key) {
             self.writer.delete(&*snapshot).await?;
             self.world.snapshots.observe_deleted(&snapshot);

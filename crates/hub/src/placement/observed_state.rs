@@ -139,6 +139,9 @@ impl Actor {
         let is_unread = matches!(settled, Err(SelectError::Api { .. }));
         state.timers.extend(is_unread.then_some(CONTENT_RETRY));
         let settled = settled?;
+        state
+            .timers
+            .extend(settled.lacks_values.then_some(CONTENT_RETRY));
         let mut memory = self.memory.entry(state.observed.key()).or_default();
         let earlier = memory.secret_wait.take();
         let Some(why) = settled.secret_wait else {

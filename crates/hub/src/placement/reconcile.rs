@@ -245,7 +245,7 @@ impl Actor {
         if plan.creates_snapshot() {
             self.record_snapshot_time(key);
         }
-        let written = self.write_snapshots(snapshots).await;
+        let written = self.write_snapshots(key, snapshots).await;
         if written.is_ok() {
             self.reset_write_failures(key);
         }

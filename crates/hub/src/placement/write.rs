@@ -7,42 +7,45 @@ use futures::{FutureExt, StreamExt, stream};
 use kube::ResourceExt;
 use kube::core::ObjectMeta;
 use windlass_api::ObjectKey;
-use windlass_api::scoped::Binding;
+use windlass_api::registry::keys;
+use windlass_api::scoped::{Binding, Snapshot};
 use windlass_cluster::ApiError;
-use windlass_plan::owner::placement_of;
 use windlass_plan::planner::bindings::BindingPlan;
 use windlass_plan::planner::policy::PolicyPlan;
 use windlass_plan::planner::resource_snapshots::SnapshotPlan;
 use windlass_plan::{removal, snapshots};
 use windlass_render::deletion::Cause;
+use windlass_render::secret_values::SecretValues;
 
 use super::actor::Actor;
 use super::snapshot_marks;
+use crate::caches::BY_PLACEMENT;
+use crate::secret_values;
 
 /// Maximum number of parallel binding writes for one placement.
 const PARALLEL: usize = 16;
 
 impl Actor {
-    pub(super) async fn write_snapshots(&self, plan: &SnapshotPlan) -> Result<(), ApiError> {
+    pub(super) async fn write_snapshots(
+        &self,
+        placement: &ObjectKey,
+        plan: &SnapshotPlan,
+    ) -> Result<(), ApiError> {
         for snapshot in &plan.unfinished {
             self.writer.delete(&**snapshot).await?;
             self.world.snapshots.observe_deleted(snapshot);
         }
         let mut created = Vec::new();
         for snapshot in &plan.create {
-            let live = self
-                .writer
-                .create(snapshot)
-                .await
-                .map_err(|error| snapshot_marks::refused(snapshot, error))?;
+            let live = self.create_snapshot(placement, snapshot).await?;
             self.world
                 .snapshots
                 .observe(snapshots::meta_of(live.metadata.clone()));
             created.push(live);
         }
-        if let Some(placement) = created.first().and_then(placement_of) {
+        if !created.is_empty() {
             // Their clusters may already run this version, from before a restore.
-            let mut bindings = self.world.bindings_of(&placement);
+            let mut bindings = self.world.bindings_of(placement);
             bindings.retain(|it| it.spec.resource_snapshot_name.is_empty());
             bindings
                 .iter()
@@ -60,11 +63,45 @@ impl Actor {
             let live = snapshot_marks::note_rolled_out(&self.writer, now).await?;
             self.world.snapshots.observe(live);
         }
+        if plan
+            .expired
+            .iter()
+            .any(|it| it.annotations().contains_key(keys::SECRET_VALUES))
+        {
+            let mut staying = self.world.snapshots.under(BY_PLACEMENT, placement);
+            staying.retain(|it| {
+                plan.expired
+                    .iter()
+                    .all(|old| old.metadata.uid != it.metadata.uid)
+            });
+            secret_values::delete_for_snapshots(&self.writer, placement, &staying).await?;
+        }
         for snapshot in &plan.expired {
             self.writer.delete(&**snapshot).await?;
             self.world.snapshots.observe_deleted(snapshot);
         }
         Ok(())
+    }
+
+    /// Creates a part of a snapshot, after the Secret with its values. Returns the server's answer with those values.
+    async fn create_snapshot(
+        &self,
+        placement: &ObjectKey,
+        part: &Snapshot,
+    ) -> Result<Snapshot, ApiError> {
+        let mut stored = part.clone();
+        let copy = secret_values::split_snapshot(placement, &mut stored);
+        if let Some(copy) = &copy {
+            match secret_values::create(&self.writer, copy).await {
+                Ok(()) | Err(ApiError::AlreadyExists(_)) => {}
+                Err(error) => return Err(error),
+            }
+        }
+        let created = self.writer.create(&stored).await;
+        let mut live = created.map_err(|error| snapshot_marks::refused(part, error))?;
+        let values = copy.map(SecretValues::in_secret).unwrap_or_default();
+        secret_values::objects_mut(&mut live).for_each(|it| values.reveal(it));
+        Ok(live)
     }
 
     pub(super) async fn write_policy(

@@ -48,7 +48,7 @@ pub(super) async fn read_versions(
     let mut warnings = Vec::new();
     if let Ok(selection) = &live.selection {
         let latest = DesiredPlacement::of(&live.picture).latest;
-        let content = Arc::new(variants::snapshot_content(live, &latest, selection));
+        let content = Arc::new(variants::snapshot_content(live, &latest, selection).concealed());
         live.picture.contents.insert(latest.name, Some(content));
     }
     for name in unread_cluster_snapshots(live) {
@@ -86,7 +86,7 @@ fn unread_cluster_snapshots(live: &HubState) -> BTreeSet<String> {
     names.filter(is_missing).cloned().collect()
 }
 
-/// The content of a complete snapshot group.
+/// The content of a complete snapshot group, without the values of Secrets.
 pub(super) async fn read_snapshot_content(
     client: &Client,
     live: &HubState,
@@ -116,7 +116,9 @@ pub(super) async fn read_group_content(
     }
     let hashes = hashes_of(&objects);
     let opened = render::open_stored(group, objects, &origins, filter);
-    Ok(opened.into_content(key.clone(), index, group, hashes))
+    Ok(opened
+        .into_content(key.clone(), index, group, hashes)
+        .concealed())
 }
 
 /// The selected objects of a placement's latest version; none if it has no version.

@@ -120,6 +120,17 @@ impl Pull {
         if let Some(kept) = plan.kept.take() {
             return Ok(Delivered::Kept(kept));
         }
+        // Only our agent can follow references.
+        for item in plan
+            .items
+            .iter_mut()
+            .filter(|it| matches!(it.act, Act::Keep))
+        {
+            let live = self.cached_work(&desired.namespace, &item.name);
+            if let Some(live) = live.filter(|it| it.mark(keys::SECRET_VALUES).is_some()) {
+                item.act = Act::Replace(live);
+            }
+        }
         if !plan.is_empty() {
             self.execute_plan(desired, &plan).await?;
             self.expect_report(key);

@@ -2,28 +2,32 @@
 //!
 //! The agent deletes nothing because of a Work, so the hub writes them in a plain layout, and deletes them without
 //! waiting. The head is written last: the agent takes a desired state only when it has all the Works that it lists.
+//!
+//! The Works refer to the values of their Secrets ([`windlass_render::secret_values`]).
 
 use std::sync::Arc;
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ManagedFieldsEntry;
-use kube::ResourceExt;
 use kube::core::ApiResource;
+use kube::{Resource, ResourceExt};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use windlass_api::pull::Work;
 use windlass_api::registry::keys;
-use windlass_api::{finalizers, labels};
+use windlass_api::{ObjectKey, finalizers, labels};
 use windlass_cluster::ApiError;
 use windlass_plan::works::agent::order::OrderId;
 use windlass_plan::works::agent::question::Answer;
 use windlass_plan::works::meta::{WorkMeta, is_current, written};
 use windlass_plan::works::plan::{Act, DesiredWorks, Item, Plan, build_work_with_packer};
 use windlass_render::pointer;
+use windlass_render::secret_values::{SecretValues, ValuesSecret, conceal};
 use windlass_render::sync::State;
 
 use super::abandon::abandon;
 use super::deliver::Pull;
+use crate::secret_values;
 
 impl Pull {
     /// Writes the missing or outdated Works of a plan, and the desired state on the first. Returns whether it wrote
@@ -68,14 +72,43 @@ impl Pull {
             (Act::Keep | Act::Wait, None) => item.act = Act::Create,
             (Act::Create | Act::Replace(_), _) => {}
         }
+        let values = values_of(desired, &item);
         let mut work =
             build_work_with_packer(desired, &item, |all| self.packs.get(item.digest, all));
-        finalizers::remove(&mut work, &[labels::WORK_FINALIZER]);
-        work.annotations_mut().remove(keys::PAUSED);
-        if let Some(desired_state) = desired_state {
-            let key = keys::ORDER.to_owned();
-            work.annotations_mut().insert(key, desired_state.to_owned());
+        let workload = work.spec.workload.iter_mut();
+        for manifest in workload.flat_map(|it| &mut it.manifests).flatten() {
+            conceal(&mut manifest.0);
         }
+        finalizers::remove(&mut work, &[labels::WORK_FINALIZER]);
+        let annotations = work.annotations_mut();
+        annotations.remove(keys::PAUSED);
+        annotations.extend(
+            values
+                .digest()
+                .map(|it| (keys::SECRET_VALUES.to_owned(), it)),
+        );
+        // A Work owns its Secret, so a new one comes first. The desired state must come after both.
+        let is_new_owner = matches!(item.act, Act::Create) && !values.is_empty();
+        if let Some(desired_state) = desired_state.filter(|_| !is_new_owner) {
+            annotations.insert(keys::ORDER.to_owned(), desired_state.to_owned());
+        }
+        if let Act::Replace(live) = &item.act
+            && live.mark(keys::SECRET_VALUES) != values.digest().as_deref()
+        {
+            self.write_values(live, &values).await?;
+        }
+        let written = self.send_work(&item, work).await?;
+        if is_new_owner {
+            self.write_values(&written, &values).await?;
+            if let Some(desired_state) = desired_state {
+                self.set_desired_state(&written, &desired.binding, desired_state)
+                    .await?;
+            }
+        }
+        Ok(true)
+    }
+
+    async fn send_work(&self, item: &Item, mut work: Work) -> Result<WorkMeta, ApiError> {
         let mut live = match item.act {
             Act::Create => {
                 self.writer
@@ -97,8 +130,41 @@ impl Pull {
                 .insert(keys::WRITTEN.to_owned(), note);
             meta = convert(&self.writer.replace_dyn(&work_api_resource(), &live).await?)?;
         }
-        self.caches.works.observe(meta);
-        Ok(true)
+        self.caches.works.observe(meta.clone());
+        Ok(meta)
+    }
+
+    /// Gives the Secret of a Work these values, or deletes it.
+    pub(crate) async fn write_values(
+        &self,
+        work: &WorkMeta,
+        values: &SecretValues,
+    ) -> Result<(), ApiError> {
+        let target = ValuesSecret::of_work(&ObjectKey::of(work));
+        if values.is_empty() {
+            return secret_values::delete(&self.writer, &target).await;
+        }
+        let mut secret = target.with(values);
+        secret.metadata.owner_references = work.owner_ref(&()).map(|it| vec![it]);
+        secret_values::write(&self.writer, &secret).await
+    }
+
+    /// Writes the Secrets of all Works again. The hub doesn't watch them, so it learns from the agent that one is lost.
+    pub(crate) async fn restore_values(
+        &self,
+        desired: &DesiredWorks,
+        plan: &Plan,
+    ) -> Result<(), ApiError> {
+        for item in &plan.items {
+            let values = values_of(desired, item);
+            if let Some(work) = self
+                .cached_work(&desired.namespace, &item.name)
+                .filter(|_| !values.is_empty())
+            {
+                self.write_values(&work, &values).await?;
+            }
+        }
+        Ok(())
     }
 
     /// Puts a desired state on an existing Work without changing its manifests. Reports on it then wake this binding.
@@ -187,6 +253,15 @@ impl Pull {
         self.caches.works.observe(convert(&live.await?)?);
         Ok(())
     }
+}
+
+fn values_of(desired: &DesiredWorks, item: &Item) -> SecretValues {
+    SecretValues::of(
+        desired.groups[item.group]
+            .manifests
+            .iter()
+            .map(|it| &it.object),
+    )
 }
 
 /// Whether a Work's desired state needs no update. A change of only the hub's snapshot records needs one only while the

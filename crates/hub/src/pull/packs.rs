@@ -8,6 +8,7 @@ use serde_json::Value;
 use windlass_api::raw::stored_size;
 use windlass_plan::works::packs::pack;
 use windlass_render::manifest::Manifest;
+use windlass_render::secret_values::concealed_manifest;
 use windlass_status::digest::Digest;
 
 /// A pack is about this many times smaller than its objects.
@@ -26,7 +27,7 @@ struct RecentPacks {
 }
 
 impl PackCache {
-    /// The pack of these manifests. `digest` is that of their Work.
+    /// The pack of these manifests, without the values of Secrets. `digest` is that of their Work.
     pub(crate) fn get(&self, digest: Digest, manifests: &[Arc<Manifest>]) -> Value {
         let known = {
             let mut recent = self.0.lock();
@@ -36,7 +37,7 @@ impl PackCache {
             Arc::clone(recent.by_digest.entry(digest).or_default())
         };
         let compress = || {
-            let packed = pack(manifests);
+            let packed = pack(&Vec::from_iter(manifests.iter().map(concealed_manifest)));
             let bytes = stored_size(&packed);
             self.0.lock().bytes += bytes;
             packed

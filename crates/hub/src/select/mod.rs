@@ -46,6 +46,7 @@ mod stored;
 mod tests;
 mod tool_objects;
 pub(crate) mod tool_write;
+mod values;
 mod watches;
 
 use std::collections::{BTreeMap, BTreeSet, HashMap, HashSet};

@@ -1,6 +1,7 @@
 //! Completes a selection with what only the latest snapshot knows:
 //!
 //! - the listed envelopes that somebody is overwriting ([`listed`]),
+//! - the values of the Secrets in envelopes ([`super::values`]),
 //! - the Secrets that an app keeps or waits for ([`RequiredSecrets`]),
 //! - the envelopes whose authors were checked ([`authors`]),
 //! - the objects of a GitOps tool that the clusters already have,
@@ -26,6 +27,7 @@ use windlass_plan::selection::outcome::{Selection, hash_of};
 use windlass_plan::selection::{counts, listed, order};
 use windlass_plan::snapshots::Group;
 
+use super::values::awaits_values;
 use super::{Resources, SelectionCaller, to_select_error};
 
 /// The last result for each placement. It is safe to lose.
@@ -37,7 +39,7 @@ pub(super) struct CompletedSelectionCache {
 
 #[derive(Clone)]
 struct CompletedSelectionEntry {
-    /// None while the result is being computed.
+    /// None while the result is being computed, or lacks values.
     input: Option<Arc<Selection>>,
     snapshot: Option<String>,
     /// None if no envelope needs a check.
@@ -50,6 +52,8 @@ pub(crate) struct CompletedSelection {
     pub selection: Arc<Selection>,
     /// If the selection must not become a version yet, a message about the Secret that it waits for.
     pub secret_wait: Option<String>,
+    /// Whether an envelope still has references. No watch reports when its values arrive.
+    pub lacks_values: bool,
 }
 
 impl CompletedSelection {
@@ -57,6 +61,7 @@ impl CompletedSelection {
         Self {
             selection: Arc::clone(input),
             secret_wait: None,
+            lacks_values: false,
         }
     }
 }
@@ -130,7 +135,7 @@ impl Resources {
         let result = self
             .complete_selection(placement, latest, &input, last.authors.as_ref())
             .await?;
-        (last.input, last.result) = (Some(input), result.clone());
+        (last.input, last.result) = ((!result.lacks_values).then_some(input), result.clone());
         settled.last.lock().insert(key, last);
         Ok(result)
     }
@@ -149,6 +154,7 @@ impl Resources {
         let secrets = RequiredSecrets::unmet(selectors, &input.manifests);
         if !is_incomplete
             && secrets.is_none()
+            && !input.manifests.iter().any(|it| awaits_values(it))
             && redundant_namespace(&input.manifests).is_none()
             && of_tool.left_out.is_empty()
             && authors.is_none()
@@ -171,6 +177,8 @@ impl Resources {
             )?);
             manifests.stable_sort_by_key(|it| order::key(&it.id));
         }
+        let values_wait = self.add_secret_values(manifests, &stored).await;
+        let values_wait = values_wait.map_err(|it| to_select_error(&it))?;
         let secret_wait = secrets.and_then(|it| {
             notes.extend(it.keep_stored(manifests, &stored));
             it.wait_message(manifests, &stored)
@@ -188,8 +196,9 @@ impl Resources {
             result.hash = hash_of(&result.manifests);
         }
         Ok(CompletedSelection {
+            lacks_values: result.manifests.iter().any(|it| awaits_values(it)),
             selection: Arc::new(result),
-            secret_wait,
+            secret_wait: values_wait.or(secret_wait),
         })
     }
 

@@ -30,10 +30,12 @@ use windlass_plan::selection::outcome::Selection;
 use windlass_plan::selection::{sanitise, waiting};
 use windlass_plan::snapshots::Group;
 use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_render::secret_values::concealed;
 use windlass_status::digest::Digest;
 
 use super::Resources;
 use crate::caches::scoped::get_live;
+use crate::secret_values;
 
 /// The cached check of each placement's last snapshot, with the snapshot's UID.
 #[derive(Default)]
@@ -119,7 +121,8 @@ impl StoredSnapshotContent {
     }
 }
 
-/// The manifest without tracking marks, and without `creationTimestamp: null` in its templates.
+/// The manifest without tracking marks, without `creationTimestamp: null` in its templates, and with references in
+/// place of the values of Secrets, which a command may be unable to read.
 fn normalize_manifest(manifest: &Manifest) -> Cow<'_, Manifest> {
     fn strip_null_timestamps(value: &mut Value) {
         match value {
@@ -139,7 +142,10 @@ fn normalize_manifest(manifest: &Manifest) -> Cow<'_, Manifest> {
                 template["metadata"].get("creationTimestamp") == Some(&Value::Null)
             })
         });
-    let manifest = manifest.without_tracking_marks();
+    let mut manifest = manifest.without_tracking_marks();
+    if let Cow::Owned(object) = concealed(&manifest.object) {
+        manifest = Cow::Owned(manifest.with_object(object));
+    }
     if !is_old {
         return manifest;
     }
@@ -202,7 +208,12 @@ impl Resources {
         let mut parts = Vec::new();
         for part in group.objects() {
             let namespace = part.metadata.namespace.as_deref().unwrap_or_default();
-            parts.extend(get_live::<Snapshot>(client, namespace, &part.name_any()).await?);
+            if let Some(mut part) =
+                get_live::<Snapshot>(client, namespace, &part.name_any()).await?
+            {
+                secret_values::reveal_snapshot(client, &mut part).await?;
+                parts.push(part);
+            }
         }
         Ok(parts)
     }

@@ -5,8 +5,11 @@ use std::sync::Arc;
 
 use kube::{Client, ResourceExt};
 use serde_json::Value;
+use windlass_api::ObjectKey;
+use windlass_hub::secret_values;
 use windlass_plan::works::packs;
 use windlass_render::manifest::Manifest;
+use windlass_render::secret_values::{ValuesSecret, first_with_references};
 
 use super::compare::{Differences, LiveObject, diff_against_live};
 use crate::restore::kept::ClusterKeptVersion;
@@ -29,9 +32,23 @@ pub(crate) async fn read_work_manifests(
     let works = works::list_for_cluster(hub, &kept.placement, kept.cluster()).await?;
     let mut all = Vec::new();
     for work in works {
-        let name = work.name_any();
+        let (name, from) = (
+            work.name_any(),
+            ValuesSecret::of_work(&ObjectKey::of(&work)),
+        );
         let objects = packs::objects_of(work);
-        all.extend(objects.ok_or_else(|| format!("the objects in Work {name} can't be read"))?);
+        let mut objects =
+            objects.ok_or_else(|| format!("the objects in Work {name} can't be read"))?;
+        let revealed = secret_values::reveal(hub, &from, &mut objects).await;
+        revealed
+            .map_err(|error| format!("reading Secret {} failed: {}", from.key, error.message()))?;
+        if let Some(object) = first_with_references(&objects) {
+            return Err(format!(
+                "the values of {object} are missing in Secret {}, or you may not read it",
+                from.key
+            ));
+        }
+        all.extend(objects);
     }
     Ok(all)
 }

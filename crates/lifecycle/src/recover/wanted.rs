@@ -7,6 +7,7 @@ use std::sync::Arc;
 
 use kube::Client;
 use windlass_api::ObjectKey;
+use windlass_api::names::SECRETS_NAMESPACE;
 use windlass_api::names::master_snapshot_index;
 use windlass_api::scoped::Binding;
 use windlass_client::kubernetes::wait::SYNC_TIMEOUT;
@@ -20,6 +21,7 @@ use windlass_plan::render::Refusal;
 use windlass_plan::selection::rules::ApiFilter;
 use windlass_render::Confinement;
 use windlass_render::manifest::Manifest;
+use windlass_render::secret_values::first_with_references;
 
 use crate::restore::kept::ClusterKeptVersion;
 use crate::restore::snapshots::{master_snapshot_key, read_content};
@@ -33,13 +35,27 @@ pub(crate) struct DesiredManifests {
     confinement: Confinement,
 }
 
+/// A reference would differ from every value on a cluster.
+fn require_values(content: Content) -> Result<Content, String> {
+    match first_with_references(content.manifests.iter().map(|it| &it.object)) {
+        Some(object) => Err(format!(
+            "the values of {object} are missing in namespace {SECRETS_NAMESPACE}, or you may not read its Secrets"
+        )),
+        None => Ok(content),
+    }
+}
+
 impl DesiredManifests {
     /// Reads the snapshots and overrides that the bindings name.
     pub(super) async fn read(hub: &Client, all: &[ClusterKeptVersion], filter: &ApiFilter) -> Self {
         let mut contents = BTreeMap::new();
         for kept in all {
             if let Entry::Vacant(place) = contents.entry(master_snapshot_key(&kept.binding)) {
-                place.insert(read_content(hub, &kept.binding, filter).await);
+                place.insert(
+                    read_content(hub, &kept.binding, filter)
+                        .await
+                        .and_then(require_values),
+                );
             }
         }
         let caches = CacheSet::default();

@@ -6,6 +6,7 @@ use windlass_api::scoped::{Binding, Snapshot};
 use windlass_client::version_diff::list_versions;
 use windlass_cluster::ApiError;
 use windlass_hub::caches::scoped::api_in;
+use windlass_hub::secret_values;
 use windlass_migrate::snapshot::ResourceHashes;
 use windlass_plan::content::Content;
 use windlass_plan::owner::placement_of;
@@ -44,7 +45,11 @@ pub(crate) async fn read_content(
     for (number, part) in group.objects().enumerate() {
         let part = api.get_opt(&part.name_any()).await;
         let part = part.map_err(ApiError::from_kube).map_err(failed)?;
-        let selected = part.ok_or_else(missing)?.spec.selected_resources;
+        let mut part = part.ok_or_else(missing)?;
+        secret_values::reveal_snapshot(hub, &mut part)
+            .await
+            .map_err(failed)?;
+        let selected = part.spec.selected_resources;
         origins.extend(selected.iter().map(|_| Origin::in_part(number)));
         objects.extend(selected.into_iter().map(|raw| raw.0));
     }

@@ -21,6 +21,7 @@ use windlass_api::registry::keys::DIVIDE_REPLICAS;
 use windlass_render::fields::{annotation, app_of, is_secret, label};
 use windlass_render::manifest::Manifest;
 use windlass_render::manifests_or_self;
+use windlass_render::secret_values::concealed;
 use windlass_status::digest::Digest;
 use windlass_status::kubefleet::is_namespace;
 
@@ -167,7 +168,7 @@ impl RequiredSecrets {
 /// The digests of an app's envelopes. A snapshot keeps an earlier total of divided replicas, so that doesn't count.
 fn unscaled_digests(manifests: &[Arc<Manifest>]) -> BTreeSet<String> {
     let unscaled = |manifest: &Arc<Manifest>| {
-        let mut envelope = manifest.object.clone();
+        let mut envelope = concealed(&manifest.object).into_owned();
         let objects = envelope["data"].as_object_mut().into_iter().flatten();
         for (_, object) in objects.filter(|it| annotation(it.1, DIVIDE_REPLICAS) == Some("true")) {
             object.pointer_mut(DEFAULT_PATH).map(Value::take);

@@ -21,6 +21,7 @@ use windlass_api::registry::keys::CONFIRMED;
 use windlass_render::confine::Privilege;
 use windlass_render::fields::{annotate, annotation};
 use windlass_render::manifest::{Manifest, Source};
+use windlass_render::secret_values::concealed;
 use windlass_render::{envelopes, is_vouched, manifests_or_self};
 
 use super::error::SelectError;
@@ -122,7 +123,7 @@ pub fn mark_checked_envelopes(
         let was_checked = stored.iter().any(|it| {
             it.id == envelope.id
                 && is_checked(&it.object)
-                && it.object["data"] == envelope.object["data"]
+                && concealed(&it.object)["data"] == concealed(&envelope.object)["data"]
         });
         match authors {
             _ if was_checked => {}

@@ -26,6 +26,8 @@ pub enum Reason {
     Kind,
     /// The object contains the credentials of a member cluster.
     Credentials,
+    /// The object has the values that an envelope refers to.
+    Values,
     /// The hub needs an object of this name on the clusters.
     HubsOwn,
     /// The field is a list of finalizers.
@@ -79,6 +81,7 @@ impl Reason {
                  --skipped-propagating-apis"
             }
             Self::Credentials => "credentials of a member cluster stay on the hub",
+            Self::Values => "these values are placed with their app",
             Self::HubsOwn => "the hub itself uses this name on member clusters",
             Self::Finalizers => {
                 "finalizers are for the hub's controllers; use an envelope or an override to place them"

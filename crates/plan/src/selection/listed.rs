@@ -21,6 +21,7 @@ use windlass_api::registry::keys::ADDON_VOUCHED;
 use windlass_api::{PLACEMENT_GROUP, STORAGE_VERSION, text};
 use windlass_render::fields::{annotation, app_of};
 use windlass_render::manifest::Manifest;
+use windlass_render::secret_values::concealed;
 use windlass_render::{ObjectId, manifests_or_self};
 use windlass_status::digest::Digest;
 
@@ -80,8 +81,15 @@ impl AppEnvelopeList {
         let own = objects
             .iter()
             .filter(|it| app_of(&it.object) == Some(&self.app));
-        own.map(|it| (digest(&it.object), it))
-            .filter(|(digest, _)| self.digests.contains(digest))
+        // A snapshot's copy of an envelope has the values of its Secrets.
+        own.filter_map(|it| {
+            let listed =
+                |envelope: &Value| Some(digest(envelope)).filter(|it| self.digests.contains(it));
+            Some((
+                listed(&it.object).or_else(|| listed(&concealed(&it.object)))?,
+                it,
+            ))
+        })
     }
 }
 

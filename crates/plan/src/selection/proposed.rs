@@ -1,10 +1,13 @@
 //! Objects that a preview treats as applied on the hub.
 
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use kube_core::{ApiResource, DynamicObject, GroupVersionKind, ResourceExt};
+use windlass_api::ObjectKey;
 use windlass_api::registry::keys;
 use windlass_render::manifest::ManifestId;
+use windlass_render::secret_values::SecretValues;
 
 use super::chosen::{Chosen, Meta};
 use super::renders::Listing;
@@ -16,6 +19,8 @@ pub const VERSION: &str = "9000000000000000000";
 pub struct ProposedObjects {
     /// The objects as the API server would store them, with [`VERSION`].
     pub objects: Vec<DynamicObject>,
+    /// The values for the envelopes among them, by their Secret.
+    pub secret_values: BTreeMap<ObjectKey, SecretValues>,
     /// The lists of the Addons that were rendered, each with the name of its placement.
     pub renders: Vec<(String, Listing)>,
     /// The objects on the hub that are not among `objects` count as deleted.

@@ -49,6 +49,7 @@ impl ApiFilter {
                 let is_own = [CLUSTER_GROUP, PLACEMENT_GROUP].contains(&group);
                 (is_own, Reason::HubsOwn)
             }
+            ("", "Secret") if label(meta, keys::VALUES_FOR).is_some() => (true, Reason::Values),
             // Credentials of member clusters (docs/development/design.md#cluster-credentials).
             ("", "Secret") => {
                 let cluster = label(meta, keys::CLUSTER);

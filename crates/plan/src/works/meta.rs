@@ -68,7 +68,8 @@ impl From<RawWork> for WorkMeta {
 }
 
 /// Labels and annotations by which the hub recognizes a Work.
-const READ: [&str; 16] = [
+const READ: [&str; 17] = [
+    keys::SECRET_VALUES,
     HAS_RESTART_MARKS,
     keys::PACKED,
     keys::ANSWER,

@@ -367,6 +367,9 @@ pub fn build_work_with_packer(
             group,
             written(generation, item.digest),
         ));
+    if let Some(annotations) = &mut metadata.annotations {
+        annotations.remove(keys::SECRET_VALUES);
+    }
     let copy = |manifest: &Arc<Manifest>| RawObject(manifest.object.clone());
     let manifests = match group.is_pack() {
         true => vec![RawObject(pack(&group.manifests))],

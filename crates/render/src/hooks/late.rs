@@ -37,6 +37,18 @@ pub enum LateHookChoice {
     },
 }
 
+impl LateHooks {
+    /// The rendered hooks and their helpers.
+    pub fn objects_mut(&mut self) -> Vec<&mut Value> {
+        match &mut self.choice {
+            LateHookChoice::Rendered { hooks, helpers } => {
+                hooks.iter_mut().chain(helpers).collect()
+            }
+            _ => Vec::new(),
+        }
+    }
+}
+
 impl LateHookChoice {
     /// The hooks among a cluster's `rendered` manifests; none if there are none. `running` is its version.
     #[must_use]

@@ -2,6 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use k8s_openapi::api::core::v1::Secret;
 use kube::ResourceExt;
 use kube::core::ApiResource;
 use serde::Deserialize;
@@ -14,6 +15,7 @@ use windlass_client::Failure;
 use windlass_client::plan::proposal::simulate_admission;
 use windlass_plan::selection::listed::{AppEnvelopeList, digest, namespace_of};
 use windlass_render::fields::label;
+use windlass_render::secret_values::{SecretValues, ValuesSecret, conceal};
 use windlass_render::{ObjectId, manifests_or_self};
 use windlass_views::naming::placement_text;
 
@@ -29,7 +31,10 @@ use super::secrets::{is_encrypted, label_source};
 pub(crate) struct AppVersion {
     /// The namespace and name of the placement.
     pub key: ObjectKey,
+    /// With references in place of the values of Secrets.
     pub envelopes: Vec<Value>,
+    /// The Secrets with those values.
+    pub values: Vec<Secret>,
     /// The objects that create the selected Secrets on the hub.
     pub secret_sources: Vec<Value>,
     pub name: NameSources,
@@ -62,6 +67,7 @@ impl AppVersion {
         let mut version = Self {
             key: key.clone(),
             envelopes: Vec::new(),
+            values: Vec::new(),
             secret_sources: app.secret_sources,
             name: NameSources::default(),
             has_overrides: !app.overrides.is_empty(),
@@ -80,6 +86,12 @@ impl AppVersion {
         for packed in pack_app(&key.name, version.namespace(), content)? {
             let mut envelope = version.skeleton_manifest(packed.kind(), &packed.name);
             envelope["data"] = json!(packed.data);
+            let values = SecretValues::of([&envelope]);
+            let secret = ValuesSecret::of_app(&ObjectKey::namespaced(&key.namespace, &packed.name));
+            version
+                .values
+                .extend((!values.is_empty()).then(|| secret.with(&values)));
+            conceal(&mut envelope);
             let content = digest(&envelope);
             envelope["metadata"]["labels"] = json!({keys::APP: key.name, keys::CONTENT: content});
             let is_used = |it: &&String| {
@@ -138,8 +150,16 @@ impl AppVersion {
     /// What a preview treats as applied. It can't predict a Secret from its source, so it needs none of those.
     pub(crate) fn objects_to_preview(&self, placement: Value) -> impl Iterator<Item = Value> {
         let namespace = self.printed_namespace();
-        let envelopes = self.envelopes.iter().cloned();
-        namespace.into_iter().chain(envelopes).chain([placement])
+        namespace
+            .into_iter()
+            .chain(self.stored_objects())
+            .chain([placement])
+    }
+
+    /// The envelopes, after the Secrets that they refer to.
+    pub(crate) fn stored_objects(&self) -> impl Iterator<Item = Value> {
+        let values = self.values.iter().map(|it| json!(it));
+        values.chain(self.envelopes.iter().cloned())
     }
 
     pub(crate) fn preview_warning(&self) -> Option<String> {

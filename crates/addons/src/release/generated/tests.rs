@@ -25,6 +25,7 @@ fn evidence<'a>(
     rotations: &'a Rotations,
 ) -> VariantRuns<'a> {
     VariantRuns {
+        addon: "db",
         values: &[],
         previous: &[],
         first,

@@ -10,6 +10,7 @@ pub(crate) mod objects;
 pub(crate) mod status;
 
 use std::sync::Arc;
+use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use k8s_openapi::api::core::v1::Namespace;
@@ -170,6 +171,10 @@ impl Members {
         ARRIVAL.checked_sub(quiet).filter(|left| !left.is_zero())
     }
 
+    pub(crate) fn set_may_read_secrets(&self, may: bool) {
+        self.lacks_secret_rights.store(!may, Ordering::Relaxed);
+    }
+
     /// Creates everything that the agent needs. Returns `None` if all of it exists, or else what the hub is waiting
     /// for.
     pub(super) async fn ensure_agent_objects(
@@ -182,13 +187,15 @@ impl Members {
             return Ok(Some(waits));
         }
         self.ensure_namespace(cluster).await?;
-        self.ensure_object(
-            &pull.roles,
-            objects::role(cluster),
-            |live, wanted: &Role| {
-                std::mem::replace(&mut live.rules, wanted.rules.clone()) != wanted.rules
-            },
-        )
+        let mut role = objects::role(cluster);
+        if !self.lacks_secret_rights.load(Ordering::Relaxed) {
+            role.rules
+                .get_or_insert_default()
+                .push(objects::read_secrets());
+        }
+        self.ensure_object(&pull.roles, role, |live, wanted: &Role| {
+            std::mem::replace(&mut live.rules, wanted.rules.clone()) != wanted.rules
+        })
         .await?;
         self.ensure_role_binding(objects::role_binding(cluster))
             .await?;

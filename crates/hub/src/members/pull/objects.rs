@@ -70,6 +70,17 @@ pub(crate) fn role(cluster: &MemberCluster) -> Role {
     }
 }
 
+/// The rule for the values of Works. The hub can grant it only if it may read Secrets itself.
+#[must_use]
+pub(crate) fn read_secrets() -> PolicyRule {
+    PolicyRule {
+        api_groups: Some(vec![String::new()]),
+        resources: Some(vec!["secrets".to_owned()]),
+        verbs: vec!["get".to_owned()],
+        ..PolicyRule::default()
+    }
+}
+
 /// Grants the agent its Role.
 #[must_use]
 pub(crate) fn role_binding(cluster: &MemberCluster) -> RoleBinding {

@@ -167,7 +167,7 @@ impl RolloutEndState {
         let is_deleted = live.picture.placement.metadata.deletion_timestamp.is_some();
         let selection = live.selection.as_ref().ok().filter(|_| !is_deleted)?;
         let goal = DesiredPlacement::of(&live.picture);
-        let content = variants::snapshot_content(live, &goal.latest, selection);
+        let content = variants::snapshot_content(live, &goal.latest, selection).concealed();
         let records = crate::preview::division::current_replica_counts(&live.picture.bindings);
         let targets = variants::render_per_cluster(live, &goal.schedule, &content, &records)
             .map(|(cluster, rendered)| (cluster.clone(), rendered))

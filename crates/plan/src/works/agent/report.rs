@@ -43,6 +43,9 @@ pub struct AgentReport {
     /// In a report with hooks: the version whose delivery has begun and not ended.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub partial: Option<Revision>,
+    /// The agent can't read values that the desired state refers to, so the hub must write them again.
+    #[serde(default, skip_serializing_if = "std::ops::Not::not")]
+    pub lacks_values: bool,
     #[serde(flatten)]
     pub findings: Findings,
 }
@@ -58,6 +61,7 @@ impl AgentReport {
             deleted_claims: Vec::new(),
             running: None,
             partial: None,
+            lacks_values: false,
             findings: Findings::default(),
         }
     }

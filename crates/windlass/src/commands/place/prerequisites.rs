@@ -1,13 +1,19 @@
 //! Writes what an app needs on the hub besides its envelopes and its placement.
 
-use k8s_openapi::api::core::v1::Namespace;
+use k8s_openapi::api::core::v1::{Namespace, Secret};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
+use kube::ResourceExt;
 use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
 use serde::Deserialize;
+use windlass_api::ObjectKey;
 use windlass_client::{Failure, api_failure};
+use windlass_cluster::error::none_if_refused;
 use windlass_cluster::{ApiError, Writer};
+use windlass_hub::secret_values;
 use windlass_render::ObjectId;
+use windlass_render::secret_values::{ValuesSecret, has_references};
 
+use crate::app::envelopes::objects_in;
 use crate::app::secrets::is_encrypted;
 use crate::app::version::AppVersion;
 use crate::ready::warn;
@@ -28,6 +34,52 @@ pub(crate) async fn create_namespace(hub: &Writer, version: &AppVersion) -> Resu
         Ok(()) | Err(ApiError::AlreadyExists(_)) => Ok(()),
         Err(error) => Err(api_failure(&format!("creating {id} on the hub"), &error)),
     }
+}
+
+/// Writes the Secrets that the new envelopes refer to, and deletes those that only the `stored` ones do. The others are
+/// deleted with their `owner`.
+pub(crate) async fn write_values(
+    hub: &Writer,
+    version: &AppVersion,
+    stored: impl Iterator<Item = &DynamicObject>,
+    owner: &OwnerReference,
+) -> Result<(), Failure> {
+    for secret in &version.values {
+        let (mut secret, key) = (secret.clone(), ObjectKey::of(secret));
+        secret.metadata.owner_references = Some(vec![owner.clone()]);
+        let written = async {
+            // A team may be allowed to write Secrets, but not to read them.
+            let live = none_if_refused(hub.get::<Secret>(Some(&key.namespace), &key.name).await)?;
+            match live.flatten() {
+                Some(live)
+                    if live.data == secret.data
+                        && live.owner_references() == secret.owner_references() =>
+                {
+                    Ok(())
+                }
+                _ => secret_values::write(hub, &secret).await,
+            }
+        };
+        let failed = |error| {
+            api_failure(
+                &format!("writing the values of the app's Secrets to Secret {key}"),
+                &error,
+            )
+        };
+        written.await.map_err(failed)?;
+    }
+    for envelope in stored.filter(|it| objects_in(it).any(has_references)) {
+        let secret = ValuesSecret::of_app(&ObjectKey::of_metadata(&envelope.metadata));
+        if version
+            .values
+            .iter()
+            .all(|it| ObjectKey::of(it) != secret.key)
+        {
+            let failed = |error| api_failure(&format!("deleting Secret {}", secret.key), &error);
+            secret_values::delete(hub, &secret).await.map_err(failed)?;
+        }
+    }
+    Ok(())
 }
 
 /// Applies the objects that create the app's Secrets on the hub. They are deleted with their `owner`.

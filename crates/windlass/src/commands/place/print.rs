@@ -32,9 +32,13 @@ pub(crate) fn to_yaml(version: &AppVersion, mut placement: Value) -> Result<Stri
             annotate(namespace, key, value);
         }
     }
-    let own = version.secret_sources.iter().chain(&version.envelopes);
+    let own = version
+        .secret_sources
+        .iter()
+        .cloned()
+        .chain(version.stored_objects());
     let mut text = String::new();
-    for mut object in namespace.into_iter().chain(own.cloned()).chain([placement]) {
+    for mut object in namespace.into_iter().chain(own).chain([placement]) {
         annotate(&mut object, FLUX_SUBSTITUTE, "disabled");
         text = text + "---\n" + &yaml::write(&object)?;
     }
@@ -55,7 +59,7 @@ fn copy_lists(from: &Value, to: &mut Value) {
 }
 
 pub(crate) fn warnings(version: &AppVersion) -> Vec<String> {
-    let mut sizes = version.envelopes.iter().map(stored_size);
+    let mut sizes = version.stored_objects().map(|it| stored_size(&it));
     let too_large = sizes.any(|it| it > LARGEST_ANNOTATION).then(|| {
         "an object is too large for a client-side apply; use kubectl apply --server-side".to_owned()
     });

@@ -1,9 +1,9 @@
 //! Writes a version of an app to the hub. The command may die after any write:
 //!
 //! 1. A new placement comes first, because it owns the envelopes. It places nothing until all of them exist.
-//! 2. The sources of Secrets and the envelopes are written. Meanwhile, an existing placement keeps the envelopes of its snapshot.
+//! 2. The sources of Secrets, the Secrets with values, and then the envelopes are written. Meanwhile, an existing placement keeps the envelopes of its snapshot.
 //! 3. The placement gets the new list. This makes the new version.
-//! 4. Envelopes that the version no longer has are deleted.
+//! 4. Envelopes that the version no longer has are deleted. Their values are deleted in step 2, while they are known.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -28,7 +28,7 @@ use windlass_cluster::{ApiError, Propagation, Writer};
 use windlass_hub::caches::scoped::api_in;
 use windlass_views::naming::placement_text;
 
-use super::prerequisites::apply_secret_sources;
+use super::prerequisites::{apply_secret_sources, write_values};
 use crate::app::version::AppVersion;
 
 /// Envelopes that are written at the same time.
@@ -125,6 +125,7 @@ impl StoredApp {
         };
         let reference = &reference_to(&owner);
         apply_secret_sources(hub, version, reference).await?;
+        write_values(hub, version, self.envelopes.values(), reference).await?;
         let writes = version
             .envelopes
             .iter()

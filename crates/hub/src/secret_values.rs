@@ -1,0 +1,192 @@
+//! Reads and writes the Secrets that have the values of envelopes, snapshots and Works
+//! ([`windlass_render::secret_values`]). A Secret is written before its holder, and deleted before it, so no value
+//! outlives what refers to it.
+
+use std::sync::Arc;
+
+use k8s_openapi::ByteString;
+use k8s_openapi::api::core::v1::{Namespace, Secret};
+use kube::api::ListParams;
+use kube::{Api, Client, Resource, ResourceExt};
+use serde_json::{Value, json};
+use windlass_api::names::SECRETS_NAMESPACE;
+use windlass_api::registry::keys;
+use windlass_api::scoped::{Binding, Scope, Snapshot, SnapshotMeta};
+use windlass_api::{ObjectKey, labels};
+use windlass_cluster::error::none_if_refused;
+use windlass_cluster::{ApiError, Writer};
+use windlass_render::generated::own::OwnRenders;
+use windlass_render::secret_values::{SecretValues, ValuesSecret, conceal, has_references};
+
+const RENDERS_KEY: &str = "renders";
+
+/// The values in a Secret; none if it does not exist.
+///
+/// # Errors
+/// The hub did not answer, or refused.
+pub async fn read(hub: &Client, from: &ValuesSecret) -> Result<SecretValues, ApiError> {
+    let api: Api<Secret> = Api::namespaced(hub.clone(), &from.key.namespace);
+    let found = api.get_opt(&from.key.name).await;
+    let found = found.map_err(ApiError::from_kube)?;
+    Ok(found.map(SecretValues::in_secret).unwrap_or_default())
+}
+
+/// Gives objects their values. They keep their references if the values are missing, or if the caller may not read
+/// them.
+///
+/// # Errors
+/// The hub did not answer.
+pub async fn reveal(
+    hub: &Client,
+    from: &ValuesSecret,
+    objects: &mut [Value],
+) -> Result<(), ApiError> {
+    if !objects.iter().any(has_references) {
+        return Ok(());
+    }
+    let values = none_if_refused(read(hub, from).await)?.unwrap_or_default();
+    objects.iter_mut().for_each(|it| values.reveal(it));
+    Ok(())
+}
+
+/// As [`reveal`], for a part of a snapshot.
+///
+/// # Errors
+/// The hub did not answer.
+pub async fn reveal_snapshot(hub: &Client, part: &mut Snapshot) -> Result<(), ApiError> {
+    if let Some(from) = ValuesSecret::of_snapshot(&part.metadata) {
+        let values = none_if_refused(read(hub, &from).await)?.unwrap_or_default();
+        objects_mut(part).for_each(|it| values.reveal(it));
+    }
+    Ok(())
+}
+
+pub(crate) fn objects_mut(part: &mut Snapshot) -> impl Iterator<Item = &mut Value> {
+    part.spec.selected_resources.iter_mut().map(|it| &mut it.0)
+}
+
+/// Creates or replaces a Secret. This needs no right to read it.
+///
+/// # Errors
+/// The hub did not answer, or refused.
+pub async fn write(hub: &Writer, secret: &Secret) -> Result<(), ApiError> {
+    match create(hub, secret).await {
+        Err(ApiError::AlreadyExists(_)) => hub.replace(secret).await.map(drop),
+        other => other,
+    }
+}
+
+pub(crate) async fn create(hub: &Writer, secret: &Secret) -> Result<(), ApiError> {
+    match hub.create(secret).await {
+        Err(ApiError::NotFound(_)) if secret.namespace().as_deref() == Some(SECRETS_NAMESPACE) => {
+            create_namespace(hub).await?;
+            hub.create(secret).await.map(drop)
+        }
+        other => other.map(drop),
+    }
+}
+
+/// # Errors
+/// The hub did not answer, or refused.
+pub async fn delete(hub: &Writer, secret: &ValuesSecret) -> Result<(), ApiError> {
+    hub.delete(&secret.with(&SecretValues::default())).await
+}
+
+/// The manifests have the namespace, so this is for a hub that runs without them.
+pub(crate) async fn create_namespace(hub: &Writer) -> Result<(), ApiError> {
+    if hub
+        .get::<Namespace>(None, SECRETS_NAMESPACE)
+        .await?
+        .is_some()
+    {
+        return Ok(());
+    }
+    let mut namespace = Namespace::default();
+    namespace.metadata.name = Some(SECRETS_NAMESPACE.to_owned());
+    match hub.create(&namespace).await {
+        Err(ApiError::AlreadyExists(_)) => Ok(()),
+        other => other.map(drop),
+    }
+}
+
+/// Takes the values out of a part of a snapshot, and returns the Secret for them; none if it has no values.
+pub(crate) fn split_snapshot(placement: &ObjectKey, part: &mut Snapshot) -> Option<Secret> {
+    let values = SecretValues::of(part.spec.selected_resources.iter().map(|it| &it.0));
+    let digest = values.digest()?;
+    objects_mut(part).for_each(conceal);
+    let annotations = part.annotations_mut();
+    annotations
+        .entry(keys::SECRET_VALUES.to_owned())
+        .or_insert(digest);
+    let mut copy = ValuesSecret::of_snapshot(&part.metadata)?.with(&values);
+    copy.labels_mut().extend(labels_of(placement));
+    Some(copy)
+}
+
+/// Deletes the copies for a placement's snapshots, unless one that stays refers to them. It lists them, because a hub
+/// may have died between a copy and its snapshot.
+pub(crate) async fn delete_for_snapshots(
+    hub: &Writer,
+    placement: &ObjectKey,
+    staying: &[Arc<SnapshotMeta>],
+) -> Result<(), ApiError> {
+    let used = Vec::from_iter(
+        staying
+            .iter()
+            .filter_map(|it| ValuesSecret::of_snapshot(&it.metadata)),
+    );
+    let own = labels_of(placement).map(|(key, value)| format!("{key}={value}"));
+    let api: Api<Secret> = Api::namespaced(hub.client().clone(), SECRETS_NAMESPACE);
+    let copies = api
+        .list_metadata(&ListParams::default().labels(&own.join(",")))
+        .await;
+    for copy in copies.map_err(ApiError::from_kube)? {
+        if used.iter().all(|it| it.key != ObjectKey::of(&copy)) {
+            hub.delete(&copy).await?;
+        }
+    }
+    Ok(())
+}
+
+/// Renders that can't be read count as lost. The cluster keeps its values without them.
+pub(crate) async fn read_own_renders(
+    hub: &Writer,
+    binding: &ObjectKey,
+    addon: &str,
+) -> Result<OwnRenders, ApiError> {
+    let key = ValuesSecret::of_cluster(binding, addon).key;
+    let secret = hub.get::<Secret>(Some(&key.namespace), &key.name).await?;
+    let text = secret.and_then(|it| it.data?.remove(RENDERS_KEY));
+    Ok(text
+        .and_then(|it| serde_json::from_slice(&it.0).ok())
+        .unwrap_or_default())
+}
+
+/// The binding owns the Secret, so a cluster that gets the Addon anew gets new values.
+pub(crate) async fn write_own_renders(
+    hub: &Writer,
+    binding: &Binding,
+    addon: &str,
+    renders: &OwnRenders,
+) -> Result<(), ApiError> {
+    let mut secret =
+        ValuesSecret::of_cluster(&ObjectKey::of(binding), addon).with(&SecretValues::default());
+    secret.data = Some(
+        [(
+            RENDERS_KEY.to_owned(),
+            ByteString(json!(renders).to_string().into()),
+        )]
+        .into(),
+    );
+    secret.metadata.owner_references = binding.owner_ref(&Scope::of(binding)).map(|it| vec![it]);
+    write(hub, &secret).await
+}
+
+fn labels_of(placement: &ObjectKey) -> [(String, String); 3] {
+    [
+        (keys::VALUES_FOR, ValuesSecret::SNAPSHOT),
+        (labels::PARENT_PLACEMENT, &placement.name),
+        (labels::PARENT_NAMESPACE, &placement.namespace),
+    ]
+    .map(|(key, value)| (key.to_owned(), value.to_owned()))
+}

@@ -1,0 +1,181 @@
+//! Gives each cluster generated values of its own, as `helm install` there would.
+//!
+//! A version has the values of the hub's render, which no cluster gets. The hub renders the chart again for a cluster
+//! when that needs values, and stores the result ([`OwnRenders`]). Delivery puts them into the version. The cluster
+//! then keeps what it has, as in a takeover.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::Arc;
+
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use windlass_status::digest::Digest;
+
+use super::{GeneratedFields, LiveCounterpart, ObjectWithGeneratedFields, TextReplacements};
+use crate::fields;
+use crate::manifest::Manifest;
+use crate::object::ObjectId;
+
+/// As many as a placement keeps versions by default, so that a rollback needs no render.
+const MOST_RENDERS: usize = 10;
+
+/// What a version needs of one Addon for a cluster.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub struct OwnValuesNeed {
+    pub addon: String,
+    /// It changes only if the hub's generated values do.
+    key: Digest,
+    /// See [`settings_of`].
+    settings: BTreeSet<String>,
+}
+
+impl OwnValuesNeed {
+    /// `variant` has the cluster's manifests before overrides.
+    #[must_use]
+    pub fn all_of(variant: &[Arc<Manifest>]) -> Vec<Self> {
+        let mut by_addon = BTreeMap::<String, (Vec<Value>, BTreeSet<String>)>::new();
+        for manifest in variant {
+            let Some(mut marks) =
+                marks_awaiting_values(manifest).filter(|it| it.needs_live_object())
+            else {
+                continue;
+            };
+            let (all, settings) = by_addon.entry(marks.addon.clone()).or_default();
+            settings.extend(settings_of(&manifest.object));
+            marks.copies.clear();
+            all.push(json!([manifest.id, marks]));
+        }
+        let need = |(addon, (marks, settings))| Self {
+            addon,
+            key: Digest::of_json(&Value::Array(marks)),
+            settings,
+        };
+        by_addon.into_iter().map(need).collect()
+    }
+
+    /// Whether a render with these objects generates the same fields, with the same text around the random parts.
+    #[must_use]
+    pub fn fits(&self, render: &[Value]) -> bool {
+        self.settings
+            .is_subset(&BTreeSet::from_iter(render.iter().flat_map(settings_of)))
+    }
+}
+
+/// Each kept or derived field of an object, with the digest of its words that are not random.
+fn settings_of(object: &Value) -> Vec<String> {
+    let marks = GeneratedFields::of(object).unwrap_or_default();
+    let pointers = marks.kept.iter().chain(marks.derived.keys());
+    let describe = |it: &String| {
+        json!([ObjectId::of(object).to_string(), it, marks.settings.get(it)]).to_string()
+    };
+    pointers.map(describe).collect()
+}
+
+/// Only a render of the hub can ask for an Addon's values.
+fn marks_awaiting_values(manifest: &Manifest) -> Option<GeneratedFields> {
+    GeneratedFields::of(&manifest.object)
+        .filter(|it| manifest.vouched && !it.addon.is_empty() && !it.is_own)
+}
+
+/// The renders of one Addon for one cluster, the latest last. This is a storage format.
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub struct OwnRenders(Vec<OwnRender>);
+
+#[derive(Clone, Serialize, Deserialize)]
+struct OwnRender {
+    key: Digest,
+    /// Those with kept or derived fields.
+    objects: Vec<Value>,
+}
+
+impl OwnRenders {
+    /// The objects whose values the next render keeps.
+    #[must_use]
+    pub fn latest(&self) -> &[Value] {
+        self.0.last().map_or(&[], |it| &it.objects)
+    }
+
+    #[must_use]
+    pub fn get(&self, need: &OwnValuesNeed) -> Option<&[Value]> {
+        Some(&self.0.iter().find(|it| it.key == need.key)?.objects)
+    }
+
+    pub fn add(&mut self, need: &OwnValuesNeed, mut objects: Vec<Value>) {
+        objects.retain(|it| GeneratedFields::of(it).is_some_and(|it| it.needs_live_object()));
+        self.0.push(OwnRender {
+            key: need.key,
+            objects,
+        });
+        self.0.drain(..self.0.len().saturating_sub(MOST_RENDERS));
+    }
+}
+
+/// Puts the values of a cluster's `own` render into its `manifests`. A field that an override has changed from the
+/// `variant` stays as it is.
+///
+/// # Errors
+/// The own render lacks a generated field.
+pub fn with_own_values(
+    manifests: &[Arc<Manifest>],
+    variant: &[Arc<Manifest>],
+    need: &OwnValuesNeed,
+    own: &[Value],
+) -> Result<Vec<Arc<Manifest>>, String> {
+    let (mut all, mut replacements) = (BTreeMap::new(), TextReplacements::default());
+    for (at, manifest) in manifests.iter().enumerate() {
+        let Some(generated) = marks_awaiting_values(manifest).filter(|it| it.addon == need.addon)
+        else {
+            continue;
+        };
+        let own = own
+            .iter()
+            .find(|it| ObjectId::of(it) == ObjectId::of(&manifest.object));
+        let mut marked = ObjectWithGeneratedFields {
+            object: manifest.object.clone(),
+            generated,
+            live: own.map(|it| LiveCounterpart {
+                object: it.clone(),
+                is_ours: true,
+            }),
+        };
+        let rendered = variant
+            .iter()
+            .find(|it| it.id == manifest.id)
+            .unwrap_or(manifest);
+        adopt_own_values(&mut marked, &rendered.object, &mut replacements)?;
+        all.insert(at, marked);
+    }
+    let mut adapted = manifests.to_vec();
+    for (at, mut marked) in all {
+        for pointer in &marked.generated.copies {
+            fields::edit_text(&mut marked.object, pointer, &|it| replacements.apply(it));
+        }
+        adapted[at] = Arc::new(manifests[at].with_object(marked.object));
+    }
+    Ok(adapted)
+}
+
+fn adopt_own_values(
+    marked: &mut ObjectWithGeneratedFields,
+    rendered: &Value,
+    replacements: &mut TextReplacements,
+) -> Result<(), String> {
+    let marks = marked.generated.clone();
+    for pointer in marks.kept.iter().chain(marks.derived.keys()) {
+        let is_overridden = marked.object.pointer(pointer) != rendered.pointer(pointer);
+        if !is_overridden
+            && marked.adopt_live_value(pointer, replacements).is_none()
+            && !marks.is_shared
+        {
+            return Err(format!(
+                "the chart generates no value in {} for this cluster; set it in spec.values",
+                marked.describe_field(pointer)
+            ));
+        }
+    }
+    marked.adopt_own_marks();
+    Ok(())
+}
+
+#[cfg(test)]
+mod tests;
