@@ -35,6 +35,7 @@ mod pod;
 mod real_servers;
 mod restored;
 mod runtimes;
+mod secret_values;
 mod simulator;
 mod team;
 mod two_hubs;
@@ -77,6 +78,7 @@ fn main() -> std::process::ExitCode {
         real_servers::tests(),
         restored::tests(),
         runtimes::tests(),
+        secret_values::tests(),
         simulator::tests(),
         team::tests(),
         two_hubs::tests(),

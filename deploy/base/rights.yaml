@@ -152,6 +152,10 @@ rules:
   - apiGroups: [placement.kubernetes-fleet.io]
     resources: [works]
     verbs: [get, list, watch, create, update, delete]
+  # The values of the Secrets in Works. A guard rail limits this to the members' namespaces.
+  - apiGroups: [""]
+    resources: [secrets]
+    verbs: [create, update]
   # An AppliedWork on the hub shows that a member's agent runs on the hub's own cluster.
   - apiGroups: [placement.kubernetes-fleet.io]
     resources: [appliedworks]
@@ -261,6 +265,38 @@ kind: RoleBinding
 metadata:
   name: windlass-hub
   namespace: fleet-system
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: windlass-hub
+subjects:
+  - kind: ServiceAccount
+    name: windlass
+    namespace: fleet-system
+---
+# The values of placed Secrets (docs/reference/secrets.md). Whoever may read Secrets here can read all of them.
+apiVersion: v1
+kind: Namespace
+metadata:
+  name: windlass-secrets
+  labels:
+    pod-security.kubernetes.io/enforce: restricted
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: windlass-hub
+  namespace: windlass-secrets
+rules:
+  - apiGroups: [""]
+    resources: [secrets]
+    verbs: [get, list, create, update, delete]
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: windlass-hub
+  namespace: windlass-secrets
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role

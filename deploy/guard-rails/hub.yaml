@@ -1,6 +1,7 @@
 # Restricts the hub's own rights by name prefix, which RBAC can't do. The hub may change and delete only member
 # namespaces. It may grant rights to members' agents in those namespaces, and may grant no rights elsewhere. It may
-# create other namespaces, because Addons need them. Of all placements, it may delete only those of Addons.
+# create other namespaces, because Addons need them. Of all placements, it may delete only those of Addons. Of all
+# Secrets, it may write only those with placed values, and the members' credentials.
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy
 metadata:
@@ -14,6 +15,10 @@ spec:
         apiVersions: ["*"]
         operations: [CREATE, UPDATE, DELETE]
         resources: [namespaces]
+      - apiGroups: [""]
+        apiVersions: ["*"]
+        operations: [CREATE, UPDATE]
+        resources: [secrets]
       - apiGroups: [rbac.authorization.k8s.io]
         apiVersions: ["*"]
         operations: [CREATE, UPDATE, DELETE]
@@ -38,7 +43,17 @@ spec:
         !object.metadata.?labels[?'windlass.dev/allow-workloads'].hasValue()
     - name: isPlacement
       expression: request.resource.resource == 'clusterresourceplacements'
+    - name: isSecret
+      expression: request.resource.resource == 'secrets'
   validations:
+    - expression: >-
+        !variables.isSecret || variables.place == 'fleet-system' && request.operation == 'UPDATE' ||
+        object.type == 'windlass.dev/values' &&
+        (variables.place == 'windlass-secrets' || variables.place.startsWith('fleet-member-'))
+      reason: Forbidden
+      messageExpression: >-
+        'the hub may not ' + request.operation + ' this Secret in ' + variables.place +
+        ': it writes only placed values and credentials (docs/operations/security.md, guard rails)'
     - expression: >-
         !variables.isPlacement || oldObject.metadata.name.startsWith('addon-') &&
         oldObject.metadata.?ownerReferences.orValue([]).exists(owner, owner.kind == 'Addon')
@@ -46,7 +61,9 @@ spec:
       messageExpression: >-
         'the hub may not DELETE the placement ' + oldObject.metadata.name +
         ': it deletes only those of Addons (docs/operations/security.md, guard rails)'
-    - expression: variables.isPlacement || variables.place.startsWith('fleet-member-') || variables.isForAnAddon
+    - expression: >-
+        variables.isPlacement || variables.isSecret || variables.place.startsWith('fleet-member-') ||
+        variables.isForAnAddon
       reason: Forbidden
       messageExpression: >-
         'the hub may not ' + request.operation + ' ' + request.resource.resource + ' of ' + variables.place +

@@ -32,7 +32,8 @@ rules:
     resourceNames: [windlass-hub]
     verbs: [list, watch]
 ---
-# Versions, their diffs, and desired objects. This role can read the values of placed Secrets.
+# Versions, their diffs, and desired objects. It shows no value of a Secret, except in snapshots that an
+# earlier release has stored, and in overrides.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
 metadata:

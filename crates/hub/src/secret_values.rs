@@ -86,9 +86,7 @@ pub(crate) async fn create(hub: &Writer, secret: &Secret) -> Result<(), ApiError
     }
 }
 
-/// # Errors
-/// The hub did not answer, or refused.
-pub async fn delete(hub: &Writer, secret: &ValuesSecret) -> Result<(), ApiError> {
+pub(crate) async fn delete(hub: &Writer, secret: &ValuesSecret) -> Result<(), ApiError> {
     hub.delete(&secret.with(&SecretValues::default())).await
 }
 

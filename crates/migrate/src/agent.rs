@@ -126,16 +126,17 @@ mod tests {
     }
 
     #[test]
-    fn order_without_a_number_gets_the_first_one_and_the_plain_task() {
-        let deliver = json!({"protocol": 1, "task": {"Deliver": "v"}});
-        let numbered = json!({"protocol": 2, "task": {"DeliverPacks": "v"}});
+    fn earlier_order_gets_todays_number_and_the_plain_task() {
+        let deliver = json!({"protocol": AGENT_PROTOCOL, "task": {"Deliver": "v"}});
+        let numbered = json!({"protocol": 7, "task": {"DeliverPacks": "v"}});
         for (mut stored, expected) in [
             (json!({"task": {"Deliver": "v"}}), &deliver),
+            (json!({"protocol": 1, "task": {"Deliver": "v"}}), &deliver),
             (json!({"task": {"DeliverWithHooks": "v"}}), &deliver),
             (json!({"task": {"DeliverPacks": "v"}}), &deliver),
             (
                 json!({"task": {"Remove": "r"}}),
-                &json!({"protocol": 1, "task": {"Remove": "r"}}),
+                &json!({"protocol": AGENT_PROTOCOL, "task": {"Remove": "r"}}),
             ),
             (numbered.clone(), &numbered),
             (json!([]), &json!([])),

@@ -25,7 +25,7 @@
 
 {{- range $object := include "windlass.objects" (list . "base") | fromJsonArray }}
   {{- if eq .kind "Namespace" }}
-    {{- /* The hub always runs in fleet-system. The namespace outlives the release, because it has the members' credentials. */}}
+    {{- /* The hub always runs in fleet-system. Its namespaces outlive the release, because they have the members' credentials and the values of placed Secrets. */}}
     {{- if eq $.Release.Namespace .metadata.name }}{{ continue }}{{ end }}
     {{- $_ := set .metadata "annotations" (dict "helm.sh/resource-policy" "keep") }}
     {{- if or $.Values.hostNetwork $.Values.kubefleet.takeOver }}{{ $_ := unset .metadata "labels" }}{{ end }}

@@ -40,6 +40,9 @@ pub(crate) fn tests() -> Vec<Group> {
         variants::rollback_restores_each_clusters_values,
     };
     let large = scenarios! { Bed::up_large; variants::helm_runs_per_variant_and_not_per_cluster, };
+    let once = scenarios! { || Bed::with_charts("addon-charts-once", |_| generated::charts());
+        generated::chart_is_rendered_for_a_cluster_only_once,
+    };
     let kubefleet = scenarios! { Bed::up_in_kubefleets_form;
         installs::addon_waits_for_the_first_status_of_a_custom_resource,
     };
@@ -55,6 +58,7 @@ pub(crate) fn tests() -> Vec<Group> {
         scenarios.build(),
         helms.build(),
         large.build(),
+        once.build(),
         kubefleet.build(),
     ]
 }

@@ -77,6 +77,7 @@ mod running_copies;
 mod runs;
 mod safety_settings;
 mod screens;
+mod secret_values;
 mod services;
 mod serving;
 mod stuck;
@@ -164,6 +165,7 @@ fn main() -> std::process::ExitCode {
         runs::tests(),
         safety_settings::tests(),
         screens::tests(),
+        secret_values::tests(),
         services::tests(),
         serving::tests(),
         stuck::tests(),

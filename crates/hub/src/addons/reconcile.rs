@@ -27,7 +27,6 @@ use windlass_cluster::{ApiError, clock};
 use windlass_migrate::addon::standing_refusal;
 use windlass_plan::selection::renders::identity;
 use windlass_status::conditions::time;
-use windlass_status::digest::Digest;
 
 use super::addon::AddonActor;
 use super::choice::{self, ChosenVersion};

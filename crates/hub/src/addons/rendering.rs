@@ -10,7 +10,7 @@ use windlass_addons::manifests::{Content, Scopes};
 use windlass_addons::pack::{Envelope, Rules, pack, pack_for_namespace};
 use windlass_addons::placed::{Outcome, Why};
 use windlass_addons::release::fleet::FleetVariants;
-use windlass_addons::release::{Release, ReleaseRenderRequest, RenderScope, add_missing};
+use windlass_addons::release::{self, Release, ReleaseRenderRequest, RenderScope, add_missing};
 use windlass_addons::render::{RenderFault, RenderRequest};
 use windlass_addons::{Fault, Source, archive};
 use windlass_api::addon::render::RenderDetails;

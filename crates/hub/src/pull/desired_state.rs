@@ -134,17 +134,13 @@ impl Pull {
         Ok(meta)
     }
 
-    /// Gives the Secret of a Work these values, or deletes it.
+    /// Gives the Secret of a Work these values, which may be none. It is deleted with the Work.
     pub(crate) async fn write_values(
         &self,
         work: &WorkMeta,
         values: &SecretValues,
     ) -> Result<(), ApiError> {
-        let target = ValuesSecret::of_work(&ObjectKey::of(work));
-        if values.is_empty() {
-            return secret_values::delete(&self.writer, &target).await;
-        }
-        let mut secret = target.with(values);
+        let mut secret = ValuesSecret::of_work(&ObjectKey::of(work)).with(values);
         secret.metadata.owner_references = work.owner_ref(&()).map(|it| vec![it]);
         secret_values::write(&self.writer, &secret).await
     }

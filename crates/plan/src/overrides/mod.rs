@@ -4,7 +4,7 @@ pub mod copies;
 pub mod kind;
 pub mod missing;
 pub mod permission;
-pub(crate) mod pinned;
+pub mod pinned;
 pub mod plan;
 pub mod resolved;
 #[cfg(test)]

@@ -32,7 +32,7 @@ pub(crate) fn binding_pinned_labels(binding: &Binding) -> Option<PinnedLabels> {
 
 /// The labels that the overrides of a binding see. `current` are those that its cluster has now.
 #[must_use]
-pub(crate) fn labels_for<'a>(
+pub fn labels_for<'a>(
     binding: &Binding,
     current: &'a BTreeMap<String, String>,
 ) -> Cow<'a, BTreeMap<String, String>> {

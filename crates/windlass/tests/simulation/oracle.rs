@@ -18,6 +18,7 @@
 //! | `charts`, `listed` | each change runs its hooks, each cluster gets its own variant, and versions are whole |
 //! | `synced` | no sync of a GitOps tool loses data, or brings its marks and its own objects to a cluster |
 //! | `takeovers` | a takeover overwrites nothing unasked |
+//! | `secrets` | the value of a Secret is only in Secrets |
 //! | `log` | at rest, the log has the latest version and the pause, and nothing twice |
 //! | `conduct` | our agent deletes only what the hub allows |
 //!
@@ -50,6 +51,7 @@ mod restarts;
 mod returns;
 pub(crate) mod rules;
 mod scene;
+mod secrets;
 mod services;
 mod silence;
 mod situations;

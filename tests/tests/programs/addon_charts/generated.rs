@@ -1,9 +1,11 @@
 //! Passwords and certificates that a chart generates.
 
 use serde_json::{Value, json};
+use windlass_render::fields::decode_base64_text;
 use windlass_tests::charts::Chart;
 use windlass_tests::eventually;
 use windlass_tests::manifests::Placement;
+use windlass_tests::pages::run;
 
 use super::bed::{Addon, Bed, DEPLOYMENT, MEMBERS};
 
@@ -117,24 +119,42 @@ fn preinstall(bed: &Bed, namespace: &str, name: &str, data: &serde_json::Value) 
 
 pub(super) fn password_survives_changes_versions_and_a_rollback(bed: &Bed) {
     let addon = bed.addon("stays", "db");
-    addon.apply("1.0.0", &json!({}));
-    addon.says("Available", "all new clusters get the same");
+    addon.install("1.0.0", &json!({}));
     assert!(addon.status().contains("\nSecret/db\n"));
     let first = passwords(addon);
-    assert!(!first[0].is_empty() && first[0] == first[1]);
+    assert!(!first[0].is_empty() && first[0] != first[1]);
+    for member in MEMBERS {
+        bed.fleet.kubectl(member, "delete secret db -n stays");
+    }
+    eventually("each cluster gets its own password again", || {
+        passwords(addon) == first
+    });
     addon.install("1.0.0", &json!({"values": {"replicas": 2}}));
     addon.install("2.0.0", &json!({"values": {"replicas": 2}}));
     assert_eq!(passwords(addon), first);
-    let envelope = bed
-        .fleet
-        .get("hub", "resourceenvelope stays-0 -n stays", "{.data}");
-    assert!(
-        envelope.contains(&first[0]),
-        "a new cluster gets the same password"
-    );
+    let urls = first
+        .clone()
+        .map(|it| format!("db://app:{}@db", decode_base64_text(&it).unwrap()));
+    assert_eq!(addon.on_members("configmap client", "{.data.url}"), urls);
     addon.roll_back();
     runs(addon, "1.0.0");
     assert_eq!(passwords(addon), first);
+}
+
+pub(super) fn chart_is_rendered_for_a_cluster_only_once(bed: &mut Bed) {
+    let addon = bed.addon("rendered-once", "db");
+    addon.install("1.0.0", &json!({}));
+    let (first, runs) = (passwords(addon), bed.helm_runs());
+    bed.restart_hub();
+    let addon = bed.addon("rendered-once", "db");
+    addon.install("2.0.0", &json!({}));
+    assert_eq!(bed.helm_runs() - runs, 3, "only the hub's own render");
+    assert_eq!(passwords(addon), first);
+    let diff = run(
+        &bed.fleet,
+        "windlass diff addon/rendered-once --cluster member-1",
+    );
+    assert!(!diff.contains("@@"), "{diff}");
 }
 
 pub(super) fn new_value_restarts_its_reader_and_a_kept_password_does_not(bed: &Bed) {
@@ -219,7 +239,7 @@ pub(super) fn rotation_replaces_a_value_once(bed: &Bed) {
     let old = passwords(addon);
     addon.install("2.0.0", &json!({"rotations": {"db": 1}}));
     let new = passwords(addon);
-    assert!(new[0] == new[1] && !old.contains(&new[0]));
+    assert!(new[0] != new[1] && new.iter().all(|it| !old.contains(it)));
     addon.roll_back();
     runs(addon, "1.0.0");
     assert_eq!(passwords(addon), new);
@@ -238,7 +258,6 @@ pub(super) fn hub_that_has_lost_everything_keeps_the_clusters_values(bed: &Bed) 
         !hub("get resourceenvelopes -n lost").contains("lost-0")
     });
     addon.install("2.0.0", &json!({}));
-    assert!(!hub("get resourceenvelopes -n lost -o json").contains(&first[0]));
     assert_eq!(passwords(addon), first);
 }
 
@@ -247,7 +266,7 @@ pub(super) fn secret_of_an_install_hook_matches_its_webhook(bed: &Bed) {
     let addon = bed.addon("in-hook", "hooked-webhook");
     addon.install("1.0.0", &json!({"hooks": "Run"}));
     let first = authorities(addon);
-    assert_ne!(first[0], "");
+    assert!(!first[0].is_empty() && first[0] != first[1]);
     addon.install("2.0.0", &json!({"hooks": "Run"}));
     assert_eq!(authorities(addon), first);
     addon.roll_back();

@@ -9,7 +9,7 @@ use super::{MEMBER, WORKS, roll_out, set, value};
 use crate::deletions::app::{delete, is_deleted, place, reports, uids};
 
 const CAUSE: [&str; 2] = [
-    "paused (its agent has protocol 0, but the hub has 1)",
+    "paused (its agent has protocol 0, but the hub has 2)",
     "windlass join member-1 --pull --image IMAGE",
 ];
 

@@ -11,7 +11,7 @@ use windlass_cluster::error::none_if_refused;
 use windlass_cluster::{ApiError, Writer};
 use windlass_hub::secret_values;
 use windlass_render::ObjectId;
-use windlass_render::secret_values::{ValuesSecret, has_references};
+use windlass_render::secret_values::{SecretValues, ValuesSecret, has_references};
 
 use crate::app::envelopes::objects_in;
 use crate::app::secrets::is_encrypted;
@@ -36,16 +36,20 @@ pub(crate) async fn create_namespace(hub: &Writer, version: &AppVersion) -> Resu
     }
 }
 
-/// Writes the Secrets that the new envelopes refer to, and deletes those that only the `stored` ones do. The others are
-/// deleted with their `owner`.
+/// Writes the Secrets that the new envelopes refer to, and empties those that only the `stored` ones do. They are deleted
+/// with their `owner`, because the right to delete Secrets would also let a team read them.
 pub(crate) async fn write_values(
     hub: &Writer,
     version: &AppVersion,
     stored: impl Iterator<Item = &DynamicObject>,
     owner: &OwnerReference,
 ) -> Result<(), Failure> {
-    for secret in &version.values {
-        let (mut secret, key) = (secret.clone(), ObjectKey::of(secret));
+    let earlier = stored.filter(|it| objects_in(it).any(has_references));
+    let earlier = earlier.map(|it| ValuesSecret::of_app(&ObjectKey::of_metadata(&it.metadata)));
+    let unused = earlier.filter(|old| version.values.iter().all(|it| ObjectKey::of(it) != old.key));
+    let emptied = Vec::from_iter(unused.map(|it| it.with(&SecretValues::default())));
+    for mut secret in version.values.iter().cloned().chain(emptied) {
+        let key = ObjectKey::of(&secret);
         secret.metadata.owner_references = Some(vec![owner.clone()]);
         let written = async {
             // A team may be allowed to write Secrets, but not to read them.
@@ -67,17 +71,6 @@ pub(crate) async fn write_values(
             )
         };
         written.await.map_err(failed)?;
-    }
-    for envelope in stored.filter(|it| objects_in(it).any(has_references)) {
-        let secret = ValuesSecret::of_app(&ObjectKey::of_metadata(&envelope.metadata));
-        if version
-            .values
-            .iter()
-            .all(|it| ObjectKey::of(it) != secret.key)
-        {
-            let failed = |error| api_failure(&format!("deleting Secret {}", secret.key), &error);
-            secret_values::delete(hub, &secret).await.map_err(failed)?;
-        }
     }
     Ok(())
 }

@@ -3,7 +3,7 @@
 //! 1. A new placement comes first, because it owns the envelopes. It places nothing until all of them exist.
 //! 2. The sources of Secrets, the Secrets with values, and then the envelopes are written. Meanwhile, an existing placement keeps the envelopes of its snapshot.
 //! 3. The placement gets the new list. This makes the new version.
-//! 4. Envelopes that the version no longer has are deleted. Their values are deleted in step 2, while they are known.
+//! 4. Envelopes that the version no longer has are deleted. Their values go in step 2, while they are known.
 
 use std::collections::BTreeMap;
 use std::fmt;

@@ -34,6 +34,8 @@ rules! {
     AgentMisbehaves DependencyRemoved NamedDataStays RemovalHangs WrongLeftData
     // A takeover overwrites nothing unasked.
     ValueOverwritten
+    // The value of a Secret is only in Secrets.
+    ValueExposed
     // No sync of a GitOps tool loses data.
     SyncHangs KeepMarkIgnored TrackingMarkPlaced ToolObjectPlaced
     // No step of the hub lowers what is available below what the user asked for.

@@ -18,6 +18,7 @@ use super::ready::Readiness;
 use super::recorder::Recorder;
 use super::restarts::PodValues;
 use super::rules::Rules;
+use super::secrets;
 use super::services::ServiceRoutes;
 use super::status::Statuses;
 use super::turns::Turns;
@@ -173,6 +174,7 @@ impl Watched {
             it.availability
                 .judge_bindings(scene, &it.departures, verdicts);
             listed::judge(scene, verdicts);
+            secrets::judge(scene, verdicts);
         }
         it.moves.watch(scene, &it.departures);
         events.extend(

@@ -155,6 +155,8 @@ fn gates() -> Vec<Row> {
         row(HookSkipped, 1, "hooks", [Stop, Patch(1, WORKLOAD, image("i:2"))]),
         row(WrongHook, 1, "hooks", [OnHub(hooks, hook), Steps("fleet wait seconds=60")]),
         row(WrongVariant, 1, "variants", [Stop, Patch(1, "/api/v1/namespaces/web/configmaps/variant", json!({ "data": { "cluster": "member-2" } }))]),
+        row(Rule::ValueExposed, 1, "restarts", [Stop, OnHub(snapshot, json!({ "spec": { "selectedResources": [
+            { "apiVersion": "v1", "kind": "Secret", "metadata": { "name": "app" }, "data": { "SERIAL": "0000" } }] } }))]),
         row(MixedVersion, 1, "listed", [Stop, OnHub(snapshot, json!({ "spec": { "selectedResources": [] } }))]),
     ]
 }

@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use serde_json::Value;
+use windlass_api::names::SECRETS_NAMESPACE;
 use windlass_cluster::clock;
 use windlass_sim::{Backup, Server};
 
@@ -164,6 +165,8 @@ impl World {
             // No Addon's controller runs here, so its render must be back before the placement.
             wish.variants().iter().for_each(|it| self.apply(it));
         }
+        let values = serde_json::json!({ "apiVersion": "v1", "kind": "Namespace", "metadata": { "name": SECRETS_NAMESPACE } });
+        self.hub().put(&collection(&values), &values);
         while !all.is_empty() {
             let object =
                 all.swap_remove(usize::try_from(self.random.below(all.len() as u64)).unwrap());
@@ -208,6 +211,9 @@ impl World {
                     .map(|it| Value::clone(it)),
             );
         }
+        let copies = self.hub().objects("secrets").into_iter();
+        let copies = copies.filter(|it| it["metadata"]["namespace"] == SECRETS_NAMESPACE);
+        all.extend(copies.map(|it| Value::clone(&it)));
         all.iter().filter_map(restored).collect()
     }
 
