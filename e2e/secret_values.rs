@@ -115,7 +115,7 @@ fn values(app: App<'_>, name: &str, key: &str) -> [String; 2] {
     MEMBERS.map(|it| decode_base64_text(&app.on(it, &format!("secret {name}"), &path)).unwrap())
 }
 
-/// Places a version in every way. Returns all that the commands have printed.
+/// Places a version in every way. Returns what the commands have printed, and the Works, which etcd has compressed.
 fn place_all(fleet: &Fleet, version: usize) -> String {
     let db = secret("db", version);
     let mut printed = String::new();
@@ -137,7 +137,7 @@ fn place_all(fleet: &Fleet, version: usize) -> String {
     printed += &App::new(fleet, "chart")
         .run("windlass wait addon/chart")
         .unwrap();
-    printed + &place_as_team(App::new(fleet, "blue"), version)
+    printed + &place_as_team(App::new(fleet, "blue"), version) + &fleet.objects_in_works()
 }
 
 /// The team places a Secret of its own, and selects one that it may not read.

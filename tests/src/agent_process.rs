@@ -6,6 +6,7 @@ use std::sync::{MutexGuard, PoisonError};
 
 use k8s_openapi::ByteString;
 use windlass_api::names::{AGENT, HUB_NAMESPACE};
+use windlass_plan::works::packs::objects_of;
 
 use crate::deaths::ALONE;
 use crate::programs::{on_the_hubs_clock, run_command};
@@ -164,6 +165,23 @@ impl Fleet {
     /// If no agent was started.
     pub fn with_agent<T>(&self, name: &str, read: impl FnOnce(&HubProcess) -> T) -> T {
         read(self.agents().get(name).expect("the agent was started"))
+    }
+
+    /// The objects in all Works as JSON, also those in packs.
+    ///
+    /// # Panics
+    /// If they can't be read.
+    #[must_use]
+    pub fn objects_in_works(&self) -> String {
+        let list: serde_json::Value = self
+            .kubectl("hub", "get works -A -o json")
+            .parse()
+            .expect("it is JSON");
+        let works: Vec<_> = serde_json::from_value(list["items"].clone()).expect("they are Works");
+        let objects = works
+            .into_iter()
+            .flat_map(|it| objects_of(it).expect("a pack can be read"));
+        serde_json::Value::from_iter(objects).to_string()
     }
 
     /// The combined log of all agents.

@@ -23,6 +23,7 @@ use windlass_plan::render::Refusal;
 use windlass_plan::works::names as works;
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::revision::Known;
+use windlass_render::secret_values::first_with_references;
 use windlass_render::sync::ApplyTerms;
 use windlass_status::defaults::allows_overwrite;
 use windlass_status::digest::Digest;
@@ -113,6 +114,13 @@ impl<'a> Comparison<'a> {
                 return reported(cluster, target.status.unwrap_or_default(), &why);
             }
             (Ok(manifests), Ok(client)) => {
+                if let Some(object) = first_with_references(manifests.iter().map(|it| &it.object)) {
+                    let why = format!(
+                        "the values of {object} are missing on the hub, or you may not get their Secret \
+                         (docs/reference/secrets.md)"
+                    );
+                    return reported(cluster, target.status.unwrap_or_default(), &why);
+                }
                 let answer = self.preview_on_cluster(&cluster, client, manifests).await;
                 answer.map_err(|error| unanswered(&cluster, &error))
             }

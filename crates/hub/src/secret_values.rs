@@ -7,16 +7,18 @@ use std::sync::Arc;
 use k8s_openapi::ByteString;
 use k8s_openapi::api::core::v1::{Namespace, Secret};
 use kube::api::ListParams;
-use kube::{Api, Client, Resource, ResourceExt};
+use kube::{Api, Client, ResourceExt};
 use serde_json::{Value, json};
 use windlass_api::names::SECRETS_NAMESPACE;
 use windlass_api::registry::keys;
-use windlass_api::scoped::{Binding, Scope, Snapshot, SnapshotMeta};
+use windlass_api::scoped::{Snapshot, SnapshotMeta};
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::error::none_if_refused;
 use windlass_cluster::{ApiError, Writer};
 use windlass_render::generated::own::OwnRenders;
-use windlass_render::secret_values::{SecretValues, ValuesSecret, conceal, has_references};
+use windlass_render::secret_values::{
+    SecretValues, ValuesSecret, conceal, has_references, values_digest,
+};
 
 const RENDERS_KEY: &str = "renders";
 
@@ -109,13 +111,11 @@ pub(crate) async fn create_namespace(hub: &Writer) -> Result<(), ApiError> {
 
 /// Takes the values out of a part of a snapshot, and returns the Secret for them; none if it has no values.
 pub(crate) fn split_snapshot(placement: &ObjectKey, part: &mut Snapshot) -> Option<Secret> {
-    let values = SecretValues::of(part.spec.selected_resources.iter().map(|it| &it.0));
-    let digest = values.digest()?;
+    let objects = || part.spec.selected_resources.iter().map(|it| &it.0);
+    let (digest, values) = (values_digest(objects())?, SecretValues::of(objects()));
     objects_mut(part).for_each(conceal);
-    let annotations = part.annotations_mut();
-    annotations
-        .entry(keys::SECRET_VALUES.to_owned())
-        .or_insert(digest);
+    part.annotations_mut()
+        .insert(keys::SECRET_VALUES.to_owned(), digest);
     let mut copy = ValuesSecret::of_snapshot(&part.metadata)?.with(&values);
     copy.labels_mut().extend(labels_of(placement));
     Some(copy)
@@ -133,26 +133,35 @@ pub(crate) async fn delete_for_snapshots(
             .iter()
             .filter_map(|it| ValuesSecret::of_snapshot(&it.metadata)),
     );
-    let own = labels_of(placement).map(|(key, value)| format!("{key}={value}"));
+    delete_all(hub, &labels_of(placement), &used).await
+}
+
+/// Deletes the Secrets with these labels, except for those that are `used`.
+async fn delete_all(
+    hub: &Writer,
+    labels: &[(String, String)],
+    used: &[ValuesSecret],
+) -> Result<(), ApiError> {
+    let selector = Vec::from_iter(labels.iter().map(|(key, value)| format!("{key}={value}")));
     let api: Api<Secret> = Api::namespaced(hub.client().clone(), SECRETS_NAMESPACE);
-    let copies = api
-        .list_metadata(&ListParams::default().labels(&own.join(",")))
+    let all = api
+        .list_metadata(&ListParams::default().labels(&selector.join(",")))
         .await;
-    for copy in copies.map_err(ApiError::from_kube)? {
-        if used.iter().all(|it| it.key != ObjectKey::of(&copy)) {
-            hub.delete(&copy).await?;
+    for secret in all.map_err(ApiError::from_kube)? {
+        if used.iter().all(|it| it.key != ObjectKey::of(&secret)) {
+            hub.delete(&secret).await?;
         }
     }
     Ok(())
 }
 
-/// Renders that can't be read count as lost. The cluster keeps its values without them.
+/// Renders that can't be read count as lost.
 pub(crate) async fn read_own_renders(
     hub: &Writer,
-    binding: &ObjectKey,
+    cluster: &str,
     addon: &str,
 ) -> Result<OwnRenders, ApiError> {
-    let key = ValuesSecret::of_cluster(binding, addon).key;
+    let key = ValuesSecret::of_cluster(cluster, addon).key;
     let secret = hub.get::<Secret>(Some(&key.namespace), &key.name).await?;
     let text = secret.and_then(|it| it.data?.remove(RENDERS_KEY));
     Ok(text
@@ -160,15 +169,15 @@ pub(crate) async fn read_own_renders(
         .unwrap_or_default())
 }
 
-/// The binding owns the Secret, so a cluster that gets the Addon anew gets new values.
+/// The Secret has no owner, or it would be collected after a restore. With KubeFleet's agent, nothing else on the hub
+/// knows the cluster's values then.
 pub(crate) async fn write_own_renders(
     hub: &Writer,
-    binding: &Binding,
+    cluster: &str,
     addon: &str,
     renders: &OwnRenders,
 ) -> Result<(), ApiError> {
-    let mut secret =
-        ValuesSecret::of_cluster(&ObjectKey::of(binding), addon).with(&SecretValues::default());
+    let mut secret = ValuesSecret::of_cluster(cluster, addon).with(&SecretValues::default());
     secret.data = Some(
         [(
             RENDERS_KEY.to_owned(),
@@ -176,8 +185,21 @@ pub(crate) async fn write_own_renders(
         )]
         .into(),
     );
-    secret.metadata.owner_references = binding.owner_ref(&Scope::of(binding)).map(|it| vec![it]);
+    secret.labels_mut().extend(labels_of_own_renders(addon));
     write(hub, &secret).await
+}
+
+/// Deletes the renders of an Addon for all clusters.
+pub(crate) async fn delete_own_renders(hub: &Writer, addon: &str) -> Result<(), ApiError> {
+    delete_all(hub, &labels_of_own_renders(addon), &[]).await
+}
+
+fn labels_of_own_renders(addon: &str) -> [(String, String); 2] {
+    [
+        (keys::VALUES_FOR, ValuesSecret::CLUSTER),
+        (keys::ADDON, addon),
+    ]
+    .map(|(key, value)| (key.to_owned(), value.to_owned()))
 }
 
 fn labels_of(placement: &ObjectKey) -> [(String, String); 3] {

@@ -7,6 +7,7 @@
 //! |---|---|---|
 //! | kept: the chart looks it up | the hub's | the cluster's, until it is rotated; a conflict if the chart changes it |
 //! | a copy: it contains a kept or derived value, or its SHA-256 | the hub's | the hub's, with the cluster's values inside |
+//! | volatile: new in each render | the hub's | the hub's |
 //! | derived in another way, such as a hash | the hub's | the cluster's; a conflict if it is missing or must change |
 //!
 //! With [`own`], the hub's values are those that it has rendered for that cluster.
@@ -54,6 +55,9 @@ pub struct GeneratedFields {
     /// Each with a short digest of the hub's value.
     #[serde(skip_serializing_if = "BTreeMap::is_empty")]
     pub derived: BTreeMap<String, String>,
+    /// Random fields that the chart doesn't keep, each with a short digest of the hub's value.
+    #[serde(skip_serializing_if = "BTreeMap::is_empty")]
+    pub volatile: BTreeMap<String, String>,
     /// With derived fields: a short digest of all kept values on the hub.
     #[serde(skip_serializing_if = "String::is_empty")]
     pub derived_from: String,
@@ -111,7 +115,15 @@ impl GeneratedFields {
     /// Whether [`preserve_live_values`] needs the object on the cluster.
     #[must_use]
     pub fn needs_live_object(&self) -> bool {
-        !self.kept.is_empty() || !self.derived.is_empty()
+        self.value_fields().next().is_some()
+    }
+
+    /// All marked fields but the copies.
+    pub fn value_fields(&self) -> impl Iterator<Item = &String> {
+        self.kept
+            .iter()
+            .chain(self.derived.keys())
+            .chain(self.volatile.keys())
     }
 }
 
@@ -302,16 +314,22 @@ impl ObjectWithGeneratedFields {
 /// # Errors
 /// Values that belong together would not match. The message has no value in it.
 pub fn preserve_live_values(all: &mut [ObjectWithGeneratedFields]) -> Result<(), String> {
+    let mut replacements = TextReplacements::default();
     // A preview has no render for the cluster, and must not take the hub's values for a change of the chart.
     for marked in all
         .iter_mut()
         .filter(|it| !it.generated.is_own && !it.is_rotated())
     {
-        if marked.live_generated_fields().is_some_and(|it| it.is_own) {
-            marked.adopt_own_marks();
+        let Some(own) = marked.live_generated_fields().filter(|it| it.is_own) else {
+            continue;
+        };
+        marked.adopt_own_marks();
+        for (pointer, digest) in &own.volatile {
+            if marked.generated.volatile.get(pointer) == Some(digest) {
+                marked.adopt_live_value(pointer, &mut replacements);
+            }
         }
     }
-    let mut replacements = TextReplacements::default();
     if let Some(own) = preserve_kept_fields(all, &mut replacements)? {
         for marked in all.iter_mut() {
             preserve_derived_fields(marked, &own, &mut replacements)?;

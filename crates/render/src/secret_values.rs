@@ -63,6 +63,8 @@ pub struct ValuesSecret {
 impl ValuesSecret {
     /// The holder of a version's copies.
     pub const SNAPSHOT: &str = "snapshot";
+    /// The holder of generated values.
+    pub const CLUSTER: &str = "cluster";
 
     fn new(holder: &'static str, of: &ObjectKey, namespace: &str) -> Self {
         let name = text::start(&of.name, 200).trim_end_matches(['-', '.']);
@@ -111,12 +113,12 @@ impl ValuesSecret {
         Self::new("work", work, &work.namespace)
     }
 
-    /// For the generated values that an Addon has on the cluster of a binding.
+    /// For the generated values that an Addon has on a cluster.
     #[must_use]
-    pub fn of_cluster(binding: &ObjectKey, addon: &str) -> Self {
+    pub fn of_cluster(cluster: &str, addon: &str) -> Self {
         Self::new(
-            "cluster",
-            &ObjectKey::namespaced(addon, &binding.name),
+            Self::CLUSTER,
+            &ObjectKey::namespaced(cluster, addon),
             SECRETS_NAMESPACE,
         )
     }
@@ -172,12 +174,6 @@ impl SecretValues {
 
     pub fn extend(&mut self, other: Self) {
         self.0.extend(other.0);
-    }
-
-    /// The value of [`keys::SECRET_VALUES`]; none without values.
-    #[must_use]
-    pub fn digest(&self) -> Option<String> {
-        (!self.is_empty()).then(|| digest_of(&json!(Vec::from_iter(self.0.keys()))))
     }
 
     /// A value that somebody has edited counts as missing.
@@ -264,6 +260,16 @@ pub fn first_with_references<'a>(objects: impl IntoIterator<Item = &'a Value>) -
     let mut fields = objects.into_iter().flat_map(value_fields);
     let found = fields.find(|it| it.digest().is_some())?;
     Some(ObjectId::of(found.object).to_string())
+}
+
+/// The value of [`keys::SECRET_VALUES`]; none without values. It is the same with and without references.
+pub fn values_digest<'a>(objects: impl IntoIterator<Item = &'a Value>) -> Option<String> {
+    let fields = objects.into_iter().flat_map(value_fields);
+    let digests = BTreeSet::from_iter(fields.map(|it| {
+        it.digest()
+            .map_or_else(|| digest_of(it.value), str::to_owned)
+    }));
+    (!digests.is_empty()).then(|| digest_of(&json!(digests)))
 }
 
 fn digest_of(value: &Value) -> String {
@@ -374,8 +380,7 @@ fn value_roots(object: &Value) -> Vec<String> {
         return patches.unwrap_or_default();
     }
     let generated = GeneratedFields::of(object).unwrap_or_default();
-    let all = generated.kept.into_iter().chain(generated.copies);
-    Vec::from_iter(all.chain(generated.derived.into_keys()))
+    Vec::from_iter(generated.value_fields().chain(&generated.copies).cloned())
 }
 
 fn is_read(annotation: &str) -> bool {

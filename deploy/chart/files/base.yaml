@@ -7,6 +7,13 @@ metadata:
   name: fleet-system
 ---
 apiVersion: v1
+kind: Namespace
+metadata:
+  labels:
+    pod-security.kubernetes.io/enforce: restricted
+  name: windlass-secrets
+---
+apiVersion: v1
 automountServiceAccountToken: false
 kind: ServiceAccount
 metadata:
@@ -90,6 +97,23 @@ rules:
   verbs:
   - list
   - watch
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: Role
+metadata:
+  name: windlass-hub
+  namespace: windlass-secrets
+rules:
+- apiGroups:
+  - ""
+  resources:
+  - secrets
+  verbs:
+  - get
+  - list
+  - create
+  - update
+  - delete
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole
@@ -538,6 +562,13 @@ rules:
   - update
   - delete
 - apiGroups:
+  - ""
+  resources:
+  - secrets
+  verbs:
+  - create
+  - update
+- apiGroups:
   - placement.kubernetes-fleet.io
   resources:
   - appliedworks
@@ -550,6 +581,20 @@ kind: RoleBinding
 metadata:
   name: windlass-hub
   namespace: fleet-system
+roleRef:
+  apiGroup: rbac.authorization.k8s.io
+  kind: Role
+  name: windlass-hub
+subjects:
+- kind: ServiceAccount
+  name: windlass
+  namespace: fleet-system
+---
+apiVersion: rbac.authorization.k8s.io/v1
+kind: RoleBinding
+metadata:
+  name: windlass-hub
+  namespace: windlass-secrets
 roleRef:
   apiGroup: rbac.authorization.k8s.io
   kind: Role

@@ -731,6 +731,15 @@ spec:
       resources:
       - namespaces
     - apiGroups:
+      - ""
+      apiVersions:
+      - '*'
+      operations:
+      - CREATE
+      - UPDATE
+      resources:
+      - secrets
+    - apiGroups:
       - rbac.authorization.k8s.io
       apiVersions:
       - '*'
@@ -750,13 +759,20 @@ spec:
       resources:
       - clusterresourceplacements
   validations:
+  - expression: '!variables.isSecret || variables.place == ''fleet-system'' && request.operation
+      == ''UPDATE'' || object.type == ''windlass.dev/values'' && (variables.place
+      == ''windlass-secrets'' || variables.place.startsWith(''fleet-member-''))'
+    messageExpression: '''the hub may not '' + request.operation + '' this Secret
+      in '' + variables.place + '': it writes only placed values and credentials (docs/operations/security.md,
+      guard rails)'''
+    reason: Forbidden
   - expression: '!variables.isPlacement || oldObject.metadata.name.startsWith(''addon-'')
       && oldObject.metadata.?ownerReferences.orValue([]).exists(owner, owner.kind
       == ''Addon'')'
     messageExpression: '''the hub may not DELETE the placement '' + oldObject.metadata.name
       + '': it deletes only those of Addons (docs/operations/security.md, guard rails)'''
     reason: Forbidden
-  - expression: variables.isPlacement || variables.place.startsWith('fleet-member-')
+  - expression: variables.isPlacement || variables.isSecret || variables.place.startsWith('fleet-member-')
       || variables.isForAnAddon
     messageExpression: '''the hub may not '' + request.operation + '' '' + request.resource.resource
       + '' of '' + variables.place + '': it manages only member namespaces, fleet-member-*
@@ -772,6 +788,8 @@ spec:
     name: isForAnAddon
   - expression: request.resource.resource == 'clusterresourceplacements'
     name: isPlacement
+  - expression: request.resource.resource == 'secrets'
+    name: isSecret
 ---
 apiVersion: admissionregistration.k8s.io/v1
 kind: ValidatingAdmissionPolicy

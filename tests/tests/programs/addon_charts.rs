@@ -17,6 +17,7 @@ pub(crate) fn tests() -> Vec<Group> {
         generated::takeover_keeps_the_clusters_own_values_together,
         generated::cluster_whose_certificates_would_not_match_is_held,
         generated::value_that_only_an_install_generates_stays,
+        generated::value_that_the_chart_does_not_keep_differs_per_cluster_and_per_render,
         generated::setting_beside_a_password_can_change,
         generated::password_stays_with_the_data_when_a_tool_deletes_the_addon,
         generated::rotation_replaces_a_value_once,

@@ -91,6 +91,7 @@ fn no_custom_resource_has_a_value(fleet: &Fleet) {
     assert_eq!(passwords(selected), ["marked-2"; 2]);
     let stored = fleet.kubectl("hub", &format!("get {HOLDERS} -A -o json"));
     assert!(stored.contains("secret-value:") && stored.contains("zstd"));
+    let stored = stored + &fleet.objects_in_works();
     assert!(
         !stored.contains("marked") && !stored.contains(&encode_base64("marked")),
         "{stored}"

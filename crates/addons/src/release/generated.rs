@@ -13,6 +13,8 @@
 //! | elsewhere, and equal in two runs that look up the same | derived |
 //! | a certificate or a password hash, which differs each time even for the same input | derived |
 //! | any other in a Secret or ConfigMap, if a kept value differs in each run, which hides what depends on it | derived |
+//! | any other in a Secret, and then any certificate | volatile: it changes with each render, and differs per cluster |
+//! | contains a volatile value | a copy |
 //! | any other | none: it changes with each render, as under Helm |
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -134,6 +136,7 @@ pub(super) fn mark_generated_values(
     evidence.restore_omitted_objects(objects);
     let random = evidence.random_fields(objects);
     let mut marks = classify_random_fields(&random, &given_passwords(evidence.values));
+    mark_volatile_fields(&random, objects, &mut marks);
     evidence.add_rotations(objects, &mut marks);
     for at in marks.keys() {
         fields::move_string_data_to_data(&mut objects[*at]);
@@ -152,9 +155,9 @@ pub(super) fn mark_generated_values(
             .filter(|(at, mark)| evidence.is_shared(&objects[**at], mark))
             .map(|it| *it.0),
     );
-    let has_own = marks
-        .iter()
-        .any(|(at, mark)| !mark.kept.is_empty() && !shared.contains(at));
+    let has_own = marks.iter().any(|(at, mark)| {
+        !mark.volatile.is_empty() || !mark.kept.is_empty() && !shared.contains(at)
+    });
     for (at, mut mark) in marks {
         if has_own {
             (mark.addon, mark.is_shared) = (evidence.addon.to_owned(), shared.contains(&at));
@@ -400,6 +403,41 @@ fn classify_random_fields(
         }
     }
     marks
+}
+
+fn mark_volatile_fields(
+    random: &[RandomField],
+    objects: &[Value],
+    marks: &mut BTreeMap<usize, GeneratedFields>,
+) {
+    let is_unmarked = |field: &&RandomField| {
+        let mark = marks.get(&field.at);
+        mark.is_none_or(|it| {
+            it.value_fields()
+                .chain(&it.copies)
+                .all(|it| *it != field.pointer)
+        })
+    };
+    let unmarked = Vec::from_iter(random.iter().filter(is_unmarked));
+    let is_in_secret = |field: &RandomField| fields::is_secret(&objects[field.at]);
+    let mut replacements = TextReplacements::default();
+    let sources = Vec::from_iter(unmarked.iter().filter(|it| is_in_secret(it)));
+    sources
+        .iter()
+        .for_each(|it| replacements.add(&it.text, &it.other));
+    for field in unmarked.iter().filter(|_| !sources.is_empty()) {
+        let pointer = field.pointer.clone();
+        if is_in_secret(field) || is_pem(&field.text) {
+            let digest = short_digest(&json!(field.text));
+            marks
+                .entry(field.at)
+                .or_default()
+                .volatile
+                .insert(pointer, digest);
+        } else if replacements.apply(&field.text) != field.text {
+            marks.entry(field.at).or_default().copies.push(pointer);
+        }
+    }
 }
 
 /// Whether a cluster can keep its own value in a field. A checksum follows the hub's values, which change only in a

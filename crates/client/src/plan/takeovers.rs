@@ -15,6 +15,7 @@ use windlass_plan::planner::bindings::apply_strategy;
 use windlass_render::config::checksum_in;
 use windlass_render::generated::GeneratedFields;
 use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_render::secret_values::has_references;
 use windlass_status::defaults::EffectiveApply;
 
 use super::changes::{ChangeAction, ClusterChangeGroup};
@@ -98,7 +99,9 @@ impl Additions {
         let is_needed = |it: &&Arc<Manifest>| {
             ids.contains(&it.id.any_version()) || GeneratedFields::of(&it.object).is_some()
         };
-        let manifests = Ok(manifests.iter().filter(is_needed).cloned().collect());
+        // An object whose values the user may not read must not hide the others.
+        let readable = manifests.iter().filter(|it| !has_references(&it.object));
+        let manifests = Ok(readable.filter(is_needed).cloned().collect());
         self.targets.insert(
             cluster.clone(),
             Target {

@@ -31,6 +31,7 @@ use super::wording::PlacementSubject;
 use crate::caches::addons::addon_placement_name;
 use crate::caches::scoped::get_live;
 use crate::installed::{crd_of, is_kind_deleted};
+use crate::secret_values;
 
 /// The status of a large placement omits details, so it may not change when a binding has finished its deletions.
 /// Nor does any event tell a waiting Addon that its CustomResourceDefinition is being deleted.
@@ -70,7 +71,8 @@ impl AddonActor {
         let placement = self.placement_of(&addon).await?;
         let is_own = |it: &Placement| is_owned_by(it, &addon);
         let mut known = addon.status.clone().unwrap_or_default();
-        let awaited = if is_kind_deleted(&self.writer, &crd_of::<Addon>(&())).await? {
+        let is_uninstalled = is_kind_deleted(&self.writer, &crd_of::<Addon>(&())).await?;
+        let awaited = if is_uninstalled {
             self.remove_owner_references(&addon, placement.filter(is_own).as_ref())
                 .await?;
             None
@@ -96,6 +98,10 @@ impl AddonActor {
                 "the deletion of the Addon waits for its clusters"
             );
             return Ok(Next::After(RECHECK));
+        }
+        // An orphaned placement goes on delivering.
+        if !is_uninstalled && !finalizers::has(&*addon, ORPHAN) {
+            secret_values::delete_own_renders(&self.writer, &addon.name_any()).await?;
         }
         let ours = [keys::ADDON_CLEANUP];
         if let Some(live) = self.writer.remove_finalizers(&*addon, &ours).await? {

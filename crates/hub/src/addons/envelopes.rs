@@ -20,7 +20,7 @@ use windlass_cluster::{ApiError, Propagation, Writer};
 use windlass_plan::selection::renders::{content, kind_of};
 use windlass_render::fields::annotate;
 use windlass_render::secret_values::{
-    SecretValues, ValuesSecret, conceal, concealed, has_references,
+    SecretValues, ValuesSecret, conceal, concealed, has_references, values_digest,
 };
 use windlass_status::digest::Digest;
 
@@ -146,7 +146,7 @@ pub(super) fn split_values(
     mark: &Mark,
 ) -> Option<Secret> {
     let values = SecretValues::of([&*envelope]);
-    annotate(envelope, keys::SECRET_VALUES, &values.digest()?);
+    annotate(envelope, keys::SECRET_VALUES, &values_digest([&*envelope])?);
     conceal(envelope);
     let mut secret = values_secret(listed).with(&values);
     secret.metadata.owner_references = Some(vec![mark.owner.clone()]);

@@ -142,9 +142,7 @@ impl AddonActor {
         };
         let mut renders = OwnRenders::clone(&request.earlier);
         renders.add(&request.need, objects);
-        match secret_values::write_own_renders(&self.writer, &binding, release.addon, &renders)
-            .await
-        {
+        match secret_values::write_own_renders(&self.writer, name, release.addon, &renders).await {
             Ok(()) => {
                 cache.put(&request.binding, release.addon, renders.into());
                 self.world.queues.bindings.add(request.binding.clone());

@@ -40,13 +40,16 @@ impl Delivery {
         if running.is_some_and(|it| objects_created_on_delete(it).next().is_some()) {
             return Ok(None);
         }
-        Ok(match is_chosen {
-            true => self.chosen_hooks(binding, &addon, running, !skipped.is_empty()),
-            false => Some(LateHooks {
+        match is_chosen {
+            true => {
+                self.chosen_hooks(binding, &addon, running, !skipped.is_empty())
+                    .await
+            }
+            false => Ok(Some(LateHooks {
                 required: running.map(required_objects).unwrap_or_default(),
                 choice: LateHookChoice::Skipped(skipped),
-            }),
-        })
+            })),
+        }
     }
 
     /// The version that a cluster has; none if its snapshot is gone, as in a foreground deletion.
@@ -70,35 +73,43 @@ impl Delivery {
 
     /// `is_new_choice`: the Addon's last version has skipped the hooks. Otherwise that version has them, and a gate may
     /// have kept it from this cluster. Its hooks then run only if they are all that the cluster lacks.
-    fn chosen_hooks(
+    async fn chosen_hooks(
         &self,
         binding: &Binding,
         addon: &Addon,
         running: Option<&[Arc<Manifest>]>,
         is_new_choice: bool,
-    ) -> Option<LateHooks> {
+    ) -> Result<Option<LateHooks>, ApiError> {
         let mut required = running.map(required_objects);
         let choice = match self.world.addons.last_renders.get(addon) {
-            None => LateHookChoice::Rendering,
-            Some(Err(why)) => LateHookChoice::Failed(why),
-            Some(Ok(content)) => {
-                objects_created_on_delete(&content.manifests).next()?;
-                match self.apply_overrides(binding, &content).manifests {
-                    Ok(rendered) if is_new_choice || differs_only_in_hooks(&rendered, running?) => {
-                        required.get_or_insert_with(|| required_objects(&rendered));
-                        LateHookChoice::of(&rendered, running.unwrap_or_default())?
-                    }
-                    Err(Refusal::Override(why) | Refusal::Content(why)) if is_new_choice => {
-                        LateHookChoice::Failed(why)
-                    }
-                    _ => return None,
-                }
+            None => Some(LateHookChoice::Rendering),
+            Some(Err(why)) => Some(LateHookChoice::Failed(why)),
+            Some(Ok(content))
+                if objects_created_on_delete(&content.manifests)
+                    .next()
+                    .is_none() =>
+            {
+                None
             }
+            Some(Ok(content)) => match self.apply_overrides(binding, &content).manifests {
+                Ok(rendered)
+                    if is_new_choice
+                        || running.is_some_and(|it| differs_only_in_hooks(&rendered, it)) =>
+                {
+                    required.get_or_insert_with(|| required_objects(&rendered));
+                    let rendered = self.add_last_own_values(binding, rendered).await?;
+                    LateHookChoice::of(&rendered, running.unwrap_or_default())
+                }
+                Err(Refusal::Override(why) | Refusal::Content(why)) if is_new_choice => {
+                    Some(LateHookChoice::Failed(why))
+                }
+                _ => None,
+            },
         };
-        Some(LateHooks {
+        Ok(choice.map(|choice| LateHooks {
             required: required.unwrap_or_default(),
             choice,
-        })
+        }))
     }
 }
 

@@ -44,7 +44,7 @@ impl Delivery {
             return Ok(OwnValuesState::Rendering);
         };
         for need in OwnValuesNeed::all_of(&variant) {
-            let renders = self.own_renders(&key, &need.addon).await?;
+            let renders = self.own_renders(binding, &need.addon).await?;
             let Some(own) = renders.get(&need) else {
                 return Ok(self.request_own_render(&key, &need));
             };
@@ -56,17 +56,34 @@ impl Delivery {
         Ok(OwnValuesState::Added(manifests))
     }
 
+    /// For a render that is in no version. The cluster gets no new values any more, so its last ones count.
+    pub(super) async fn add_last_own_values(
+        &self,
+        binding: &Binding,
+        mut manifests: Arc<[Arc<Manifest>]>,
+    ) -> Result<Arc<[Arc<Manifest>]>, ApiError> {
+        for need in OwnValuesNeed::all_of(&manifests) {
+            let renders = self.own_renders(binding, &need.addon).await?;
+            if let Ok(adapted) = with_own_values(&manifests, &manifests, &need, renders.latest()) {
+                manifests = adapted.into();
+            }
+        }
+        Ok(manifests)
+    }
+
     async fn own_renders(
         &self,
-        binding: &ObjectKey,
+        binding: &Binding,
         addon: &str,
     ) -> Result<Arc<OwnRenders>, ApiError> {
-        let cache = &self.world.addons.own_values;
-        if let Some(known) = cache.get(binding, addon) {
+        let (cache, key) = (&self.world.addons.own_values, ObjectKey::of(binding));
+        if let Some(known) = cache.get(&key, addon) {
             return Ok(known);
         }
-        let stored = Arc::new(secret_values::read_own_renders(&self.writer, binding, addon).await?);
-        cache.put(binding, addon, Arc::clone(&stored));
+        let stored =
+            secret_values::read_own_renders(&self.writer, &binding.spec.target_cluster, addon);
+        let stored = Arc::new(stored.await?);
+        cache.put(&key, addon, Arc::clone(&stored));
         Ok(stored)
     }
 

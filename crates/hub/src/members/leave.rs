@@ -19,10 +19,12 @@ use windlass_plan::owner::placement_of;
 use windlass_plan::planner::waiting::wait_reason;
 use windlass_plan::works::names as works;
 use windlass_render::parent::{Parent, Rival};
+use windlass_render::secret_values::ValuesSecret;
 
 use super::left_behind::{self, LeftBehind};
 use super::{MemberPolicy, Members, status};
 use crate::caches::BY_CLUSTER;
+use crate::secret_values;
 
 /// How long the hub tries to remove its own rights from a leaving cluster.
 const REVOKE_TIMEOUT: Duration = Duration::from_secs(10);
@@ -372,6 +374,10 @@ impl Members {
     /// Removes the hub's finalizer from a MemberCluster that is being deleted.
     pub(super) async fn remove_finalizer(&self, cluster: &MemberCluster) -> Result<(), ApiError> {
         self.save_former_record(cluster).await?;
+        for addon in self.world.addons.of_actors.list() {
+            let own = ValuesSecret::of_cluster(&cluster.name_any(), &addon.name_any());
+            secret_values::delete(&self.writer, &own).await?;
+        }
         let ours = [labels::MEMBER_FINALIZER];
         if let Some(live) = self.writer.remove_finalizers(cluster, &ours).await? {
             // Update the cache, or the next reconcile would treat the cluster as still leaving.

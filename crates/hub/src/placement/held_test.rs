@@ -49,8 +49,8 @@ pub(super) fn actor(server: &str, registry: &Registry, caches: &CacheSet) -> Act
     .unwrap();
     Actor::new(
         world.clone(),
-        writer,
-        Contents::new(world, client.clone(), Arc::clone(&filter)),
+        writer.clone(),
+        Contents::new(world, writer, Arc::clone(&filter)),
         Resources::new(
             SelectionCaller::Hub,
             client.clone(),

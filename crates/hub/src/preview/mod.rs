@@ -37,7 +37,6 @@ use windlass_aggregator::{Scheduling, StatusForm};
 use windlass_api::binding::BindingStatus;
 use windlass_api::class::{class_of, dependencies_of};
 use windlass_api::collections::{CollectMap, StableSort};
-use windlass_api::names::SECRETS_NAMESPACE;
 use windlass_api::placement::ResourceIdentifier;
 use windlass_api::scoped::Binding;
 use windlass_api::snapshot::ClusterDecision;
@@ -57,7 +56,6 @@ use windlass_plan::selection::error::SelectError;
 use windlass_plan::selection::outcome::Selection;
 use windlass_plan::selection::rules::ApiFilter;
 use windlass_render::config::with_checksums;
-use windlass_render::secret_values::first_with_references;
 use windlass_render::{ObjectId, Placed};
 use windlass_scheduler::{Obstacle, Schedule};
 use windlass_status::freshness::lag;
@@ -329,26 +327,11 @@ pub struct Target {
     pub status: Option<BindingStatus>,
 }
 
-/// The target of each selected cluster, by name.
+/// The target of each selected cluster, by name. It has references for the values that the user may not read.
 ///
 /// # Errors
 /// Why the selected resources are unknown.
 pub fn targets(live: &HubState) -> Result<BTreeMap<String, Target>, &SelectError> {
-    let mut targets = targets_with_references(live)?;
-    for target in targets.values_mut() {
-        let manifests = target.manifests.as_deref().unwrap_or_default();
-        if let Some(object) = first_with_references(manifests.iter().map(|it| &it.object)) {
-            target.manifests = Err(Refusal::Content(format!(
-                "can't compare {object} without its values; you need the right to get the Secrets in namespace \
-                 {SECRETS_NAMESPACE}, or for a ResourcePlacement in its own"
-            )));
-        }
-    }
-    Ok(targets)
-}
-
-/// As [`targets`], for those who send no manifest to a cluster.
-fn targets_with_references(live: &HubState) -> Result<BTreeMap<String, Target>, &SelectError> {
     let selection = live.selection.as_ref()?;
     let observed = &live.picture;
     let goal = DesiredPlacement::of(observed);

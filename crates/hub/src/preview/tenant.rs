@@ -93,7 +93,7 @@ pub fn may_be_overridden(state: &HubState) -> bool {
 /// # Errors
 /// Why the selected resources are unknown.
 pub fn targets(state: &HubState) -> Result<BTreeMap<String, Target>, &SelectError> {
-    let mut targets = super::targets_with_references(state)?;
+    let mut targets = super::targets(state)?;
     let goal = DesiredPlacement::of(&state.picture);
     let is_processed = !goal.is_new && state.pending.is_empty();
     for binding in selected(&state.picture.bindings) {

@@ -19,12 +19,14 @@ use windlass_plan::works::read::{Reading, Seen, read};
 use windlass_plan::works::restarts::{PendingRestarts, SentWorks, needs_staging, stage_checksums};
 use windlass_plan::works::retain::Carried;
 use windlass_render::manifest::Manifest;
+use windlass_render::secret_values::ValuesSecret;
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
 
 use super::abandon::abandon;
 use super::packs::PackCache;
 use crate::caches::works::PullCaches;
+use crate::secret_values;
 
 /// Minimum time that an agent gets before the placement reports that the hub waits for it.
 const ANSWER: Duration = Duration::from_secs(5);
@@ -330,17 +332,39 @@ impl Pull {
             .iter()
             .filter(|work| work.metadata.deletion_timestamp.is_none())
         {
-            match self
-                .writer
-                .get::<Work>(work.namespace().as_deref(), &work.name_any())
-                .await?
-            {
+            match self.read_work(work).await? {
                 Some(live) if live.metadata.deletion_timestamp.is_none() => all.push(live),
                 Some(live) => self.caches.works.observe(live.into()),
                 None => self.caches.works.observe_deleted(work),
             }
         }
         Ok(all)
+    }
+
+    /// A Work with the values of its Secrets, because it may have been written for our agent.
+    pub(super) async fn read_work(&self, known: &WorkMeta) -> Result<Option<Work>, ApiError> {
+        let key = ObjectKey::of(known);
+        let mut live = self
+            .writer
+            .get::<Work>(Some(&key.namespace), &key.name)
+            .await?;
+        if let Some(work) = live
+            .as_mut()
+            .filter(|it| it.annotations().contains_key(keys::SECRET_VALUES))
+        {
+            let values =
+                secret_values::read(self.writer.client(), &ValuesSecret::of_work(&key)).await?;
+            for manifest in work
+                .spec
+                .workload
+                .iter_mut()
+                .flat_map(|it| &mut it.manifests)
+                .flatten()
+            {
+                values.reveal(&mut manifest.0);
+            }
+        }
+        Ok(live)
     }
 
     /// Deletes Works without their objects.

@@ -22,7 +22,7 @@ use windlass_plan::works::agent::question::Answer;
 use windlass_plan::works::meta::{WorkMeta, is_current, written};
 use windlass_plan::works::plan::{Act, DesiredWorks, Item, Plan, build_work_with_packer};
 use windlass_render::pointer;
-use windlass_render::secret_values::{SecretValues, ValuesSecret, conceal};
+use windlass_render::secret_values::{SecretValues, ValuesSecret, conceal, values_digest};
 use windlass_render::sync::State;
 
 use super::abandon::abandon;
@@ -72,7 +72,8 @@ impl Pull {
             (Act::Keep | Act::Wait, None) => item.act = Act::Create,
             (Act::Create | Act::Replace(_), _) => {}
         }
-        let values = values_of(desired, &item);
+        let values = SecretValues::of(objects_of(desired, &item));
+        let digest = values_digest(objects_of(desired, &item));
         let mut work =
             build_work_with_packer(desired, &item, |all| self.packs.get(item.digest, all));
         let workload = work.spec.workload.iter_mut();
@@ -83,8 +84,8 @@ impl Pull {
         let annotations = work.annotations_mut();
         annotations.remove(keys::PAUSED);
         annotations.extend(
-            values
-                .digest()
+            digest
+                .clone()
                 .map(|it| (keys::SECRET_VALUES.to_owned(), it)),
         );
         // A Work owns its Secret, so a new one comes first. The desired state must come after both.
@@ -93,7 +94,7 @@ impl Pull {
             annotations.insert(keys::ORDER.to_owned(), desired_state.to_owned());
         }
         if let Act::Replace(live) = &item.act
-            && live.mark(keys::SECRET_VALUES) != values.digest().as_deref()
+            && live.mark(keys::SECRET_VALUES) != digest.as_deref()
         {
             self.write_values(live, &values).await?;
         }
@@ -152,7 +153,7 @@ impl Pull {
         plan: &Plan,
     ) -> Result<(), ApiError> {
         for item in &plan.items {
-            let values = values_of(desired, item);
+            let values = SecretValues::of(objects_of(desired, item));
             if let Some(work) = self
                 .cached_work(&desired.namespace, &item.name)
                 .filter(|_| !values.is_empty())
@@ -251,13 +252,11 @@ impl Pull {
     }
 }
 
-fn values_of(desired: &DesiredWorks, item: &Item) -> SecretValues {
-    SecretValues::of(
-        desired.groups[item.group]
-            .manifests
-            .iter()
-            .map(|it| &it.object),
-    )
+fn objects_of<'a>(desired: &'a DesiredWorks, item: &Item) -> impl Iterator<Item = &'a Value> {
+    desired.groups[item.group]
+        .manifests
+        .iter()
+        .map(|it| &it.object)
 }
 
 /// Whether a Work's desired state needs no update. A change of only the hub's snapshot records needs one only while the

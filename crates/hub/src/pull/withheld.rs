@@ -4,9 +4,7 @@
 
 use std::sync::Arc;
 
-use kube::ResourceExt;
 use windlass_api::ObjectKey;
-use windlass_api::pull::Work;
 use windlass_cluster::ApiError;
 use windlass_plan::works::withheld::{is_refused, keep_placed, preserve_generated_values};
 use windlass_render::manifest::Manifest;
@@ -28,8 +26,7 @@ impl Pull {
         let may_stay = |it: &Arc<Manifest>| is_refused(it) || chart_crds::may_be_minimum(it);
         if manifests.iter().any(may_stay) || generated::has_generated_fields(manifests) {
             for known in self.caches.works_of(cluster, placement) {
-                let (namespace, name) = (known.namespace(), known.name_any());
-                works.extend(self.writer.get::<Work>(namespace.as_deref(), &name).await?);
+                works.extend(self.read_work(&known).await?);
             }
         }
         Ok(preserve_generated_values(manifests, &works).map(|all| keep_placed(&all, works)))

@@ -13,6 +13,7 @@ use windlass_render::generated::{
     LiveCounterpart, ObjectWithGeneratedFields, manifests_with_live_values,
 };
 use windlass_render::manifest::Manifest;
+use windlass_render::secret_values::has_references;
 
 /// Whether a manifest is withheld from the agent. If an object is also in another Work, the agent reports that
 /// itself.
@@ -60,6 +61,7 @@ pub fn preserve_generated_values(
             .filter_map(|it| it.spec.workload.as_ref()?.manifests.as_ref());
         let mut object = lists
             .flatten()
+            .filter(|it| !has_references(&it.0))
             .find(|it| ObjectId::of(&it.0) == ObjectId::of(&manifest.object))?
             .0
             .clone();

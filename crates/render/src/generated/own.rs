@@ -9,6 +9,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
+use windlass_api::raw::stored_size;
 use windlass_status::digest::Digest;
 
 use super::{GeneratedFields, LiveCounterpart, ObjectWithGeneratedFields, TextReplacements};
@@ -18,6 +19,8 @@ use crate::object::ObjectId;
 
 /// As many as a placement keeps versions by default, so that a rollback needs no render.
 const MOST_RENDERS: usize = 10;
+/// They must fit into one Secret.
+const MOST_BYTES: usize = 1000 * 1024;
 
 /// What a version needs of one Addon for a cluster.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -61,14 +64,13 @@ impl OwnValuesNeed {
     }
 }
 
-/// Each kept or derived field of an object, with the digest of its words that are not random.
+/// Each generated field of an object, with the digest of its words that are not random.
 fn settings_of(object: &Value) -> Vec<String> {
     let marks = GeneratedFields::of(object).unwrap_or_default();
-    let pointers = marks.kept.iter().chain(marks.derived.keys());
     let describe = |it: &String| {
         json!([ObjectId::of(object).to_string(), it, marks.settings.get(it)]).to_string()
     };
-    pointers.map(describe).collect()
+    marks.value_fields().map(describe).collect()
 }
 
 /// Only a render of the hub can ask for an Addon's values.
@@ -84,7 +86,7 @@ pub struct OwnRenders(Vec<OwnRender>);
 #[derive(Clone, Serialize, Deserialize)]
 struct OwnRender {
     key: Digest,
-    /// Those with kept or derived fields.
+    /// Those with generated values.
     objects: Vec<Value>,
 }
 
@@ -106,7 +108,9 @@ impl OwnRenders {
             key: need.key,
             objects,
         });
-        self.0.drain(..self.0.len().saturating_sub(MOST_RENDERS));
+        while self.0.len() > MOST_RENDERS || self.0.len() > 1 && stored_size(self) > MOST_BYTES {
+            self.0.remove(0);
+        }
     }
 }
 
@@ -161,7 +165,7 @@ fn adopt_own_values(
     replacements: &mut TextReplacements,
 ) -> Result<(), String> {
     let marks = marked.generated.clone();
-    for pointer in marks.kept.iter().chain(marks.derived.keys()) {
+    for pointer in marks.value_fields() {
         let is_overridden = marked.object.pointer(pointer) != rendered.pointer(pointer);
         if !is_overridden
             && marked.adopt_live_value(pointer, replacements).is_none()

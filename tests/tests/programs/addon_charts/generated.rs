@@ -1,5 +1,7 @@
 //! Passwords and certificates that a chart generates.
 
+use std::collections::BTreeSet;
+
 use serde_json::{Value, json};
 use windlass_render::fields::decode_base64_text;
 use windlass_tests::charts::Chart;
@@ -51,6 +53,12 @@ const IN_URL: &str = r#"
 {{- $old := (lookup "v1" "ConfigMap" .Release.Namespace "db").data | default dict }}
 {apiVersion: v1, kind: ConfigMap, metadata: {name: db}, data: {url: "{{ $old.url | default (randAlpha 16) | trunc 16 }}@{{ .Values.host }}"}}
 "#;
+const NOT_KEPT: &str = r#"
+{{- $password := randAlphaNum 16 }}
+{apiVersion: v1, kind: Secret, metadata: {name: db}, stringData: {password: {{ $password | quote }}}}
+---
+{apiVersion: v1, kind: ConfigMap, metadata: {name: client}, data: {url: "db://app:{{ $password }}@db"}}
+"#;
 const READER: &str = "
 ---
 {apiVersion: apps/v1, kind: Deployment, metadata: {name: reader}, spec: {selector: {matchLabels: {app: reader}},
@@ -67,6 +75,7 @@ pub(super) fn charts() -> Vec<Chart> {
         ("db", PASSWORD.to_owned()),
         ("reader", [PASSWORD, READER].concat()),
         ("on-install", ON_INSTALL.to_owned()),
+        ("not-kept", NOT_KEPT.to_owned()),
         ("in-url", IN_URL.to_owned()),
         ("webhook", [LOOKED_UP, WEBHOOK].concat()),
         ("hooked-webhook", [IN_HOOK, WEBHOOK].concat()),
@@ -219,6 +228,27 @@ pub(super) fn value_that_only_an_install_generates_stays(bed: &Bed) {
         passwords(addon)
     });
     assert!(first == second && !first[0].is_empty());
+}
+
+pub(super) fn value_that_the_chart_does_not_keep_differs_per_cluster_and_per_render(bed: &Bed) {
+    let addon = bed.addon("volatile", "not-kept");
+    let all = ["1.0.0", "2.0.0"].map(|version| {
+        addon.install(version, &json!({}));
+        let urls =
+            passwords(addon).map(|it| format!("db://app:{}@db", decode_base64_text(&it).unwrap()));
+        assert_eq!(addon.on_members("configmap client", "{.data.url}"), urls);
+        passwords(addon)
+    });
+    assert_eq!(BTreeSet::from_iter(all.concat()).len(), 4);
+    assert!(
+        !run(
+            &bed.fleet,
+            "windlass diff addon/volatile --cluster member-1"
+        )
+        .contains("@@")
+    );
+    addon.roll_back();
+    eventually("the earlier values are back", || passwords(addon) == all[0]);
 }
 
 pub(super) fn setting_beside_a_password_can_change(bed: &Bed) {
