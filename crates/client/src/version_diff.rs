@@ -26,7 +26,8 @@ pub async fn list_versions(client: &Client, placement: &ObjectKey) -> Result<Gro
     Ok(Groups::of(&Vec::from_iter(all.into_iter().map(Arc::new))))
 }
 
-/// The content of one version of a placement, with envelopes opened, and without the values of Secrets.
+/// The content of one version of a placement, with envelopes opened. It may have references to the values of
+/// Secrets.
 pub async fn read_content(
     client: &Client,
     placement: &ObjectKey,
@@ -42,9 +43,7 @@ pub async fn read_content(
     }
     let hashes = hashes_of(&objects);
     let opened = render::open_stored(group, objects, &[], filter);
-    Ok(opened
-        .into_content(placement.clone(), index, group, hashes)
-        .concealed())
+    Ok(opened.into_content(placement.clone(), index, group, hashes))
 }
 
 /// An object that differs between two versions.

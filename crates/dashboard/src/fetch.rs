@@ -17,6 +17,7 @@ use windlass_client::plan::{self, input};
 use windlass_client::version_diff;
 use windlass_cluster::{ApiError, clock, files};
 use windlass_hub::preview::Target;
+use windlass_hub::secret_values;
 use windlass_member::preview::Question;
 use windlass_plan::content::Content;
 use windlass_plan::loaded::LoadedAssignment;
@@ -28,6 +29,7 @@ use windlass_plan::render::Refusal;
 use windlass_plan::selection::rules::ApiFilter;
 use windlass_plan::snapshots::{Group, Groups};
 use windlass_render::cluster_rules::ClusterRules;
+use windlass_render::generated::GeneratedFields;
 use windlass_render::manifest::Manifest;
 use windlass_views::overview::unhealthy_condition;
 
@@ -82,7 +84,15 @@ impl PlacedCopy {
             })
         })?;
         let placement = ObjectKey::of(&*self.placement);
-        let content = version_content(&self.client, &placement, index, group, &self.filter).await?;
+        let mut content =
+            version_content(&self.client, &placement, index, group, &self.filter).await?;
+        let values = secret_values::read_for_group(&self.client, group).await;
+        let values = values.map_err(|error| Problem::of("secrets".to_owned(), &error))?;
+        content.manifests = content
+            .manifests
+            .iter()
+            .map(|it| values.revealed(it))
+            .collect();
         let mut overrides = BTreeMap::new();
         for key in named_by(spec) {
             let version = self.override_version(&key).await;
@@ -129,7 +139,8 @@ impl PlacedCopy {
     /// binding's status. If the request to the cluster fails, the result comes from the status and needs a retry.
     pub(crate) async fn compare(
         &self,
-        manifest: Arc<Manifest>,
+        manifest: &Arc<Manifest>,
+        all: &[Arc<Manifest>],
     ) -> Result<(Compared, PageLifetime), Problem> {
         let name = &self.binding.spec.target_cluster;
         let status = current_status(&self.binding);
@@ -163,14 +174,20 @@ impl PlacedCopy {
             members,
             Some(member),
         );
+        // A generated value may be copied from another object.
+        let is_generated = |it: &Manifest| GeneratedFields::of(&it.object).is_some();
+        let is_needed = |it: &&Arc<Manifest>| {
+            Arc::ptr_eq(it, manifest) || is_generated(manifest) && is_generated(it)
+        };
         let target = Target {
-            manifests: Ok(Arc::new([manifest])),
+            manifests: Ok(all.iter().filter(is_needed).cloned().collect()),
             status: None,
         };
         let mut compared = comparison.one(name.clone(), target).await;
         if let Some(why) = compared.error {
             return from_status(why, PageLifetime::UntilRetried);
         }
+        compared.objects.retain(|it| it.id == manifest.id);
         // The cluster may have refused to show this object.
         compared.reported = last_report().reported;
         Ok((compared, PageLifetime::UntilChanged))

@@ -249,8 +249,12 @@ async fn prepare_diff_page(
     let version = hash((from.hash(), to.hash()));
     let client = reader.viewer.client.clone();
     let draw = async move {
-        let before = fetch::version_content(&client, &key, indexes[0], &from, &filter).await?;
-        let after = fetch::version_content(&client, &key, indexes[1], &to, &filter).await?;
+        let before = fetch::version_content(&client, &key, indexes[0], &from, &filter)
+            .await?
+            .concealed();
+        let after = fetch::version_content(&client, &key, indexes[1], &to, &filter)
+            .await?
+            .concealed();
         let draw = move || {
             let changes = versions::changes(&before.manifests, &after.manifests);
             html::object::version_diff_page(&key, indexes, &changes)
@@ -324,7 +328,7 @@ async fn draw_objects(
         ))
     };
     let manifest = manifest.ok_or_else(absent)?;
-    let (compared, lifetime) = delivery.compare(Arc::clone(manifest)).await?;
+    let (compared, lifetime) = delivery.compare(manifest, &manifests).await?;
     let mut content =
         html::object::object_page(&place, &object::object_view(manifest, binding, compared));
     content.lifetime = lifetime;

@@ -15,6 +15,7 @@ use windlass_api::scoped::{Snapshot, SnapshotMeta};
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::error::none_if_refused;
 use windlass_cluster::{ApiError, Writer};
+use windlass_plan::snapshots::Group;
 use windlass_render::generated::own::OwnRenders;
 use windlass_render::secret_values::{
     SecretValues, ValuesSecret, conceal, has_references, values_digest,
@@ -63,6 +64,20 @@ pub async fn reveal_snapshot(hub: &Client, part: &mut Snapshot) -> Result<(), Ap
     Ok(())
 }
 
+/// The values of a version, as far as they exist and the caller may read them.
+///
+/// # Errors
+/// The hub did not answer.
+pub async fn read_for_group(hub: &Client, group: &Group) -> Result<SecretValues, ApiError> {
+    let mut values = SecretValues::default();
+    for part in group.objects() {
+        if let Some(from) = ValuesSecret::of_snapshot(&part.metadata) {
+            values.extend(none_if_refused(read(hub, &from).await)?.unwrap_or_default());
+        }
+    }
+    Ok(values)
+}
+
 pub(crate) fn objects_mut(part: &mut Snapshot) -> impl Iterator<Item = &mut Value> {
     part.spec.selected_resources.iter_mut().map(|it| &mut it.0)
 }
@@ -73,7 +88,12 @@ pub(crate) fn objects_mut(part: &mut Snapshot) -> impl Iterator<Item = &mut Valu
 /// The hub did not answer, or refused.
 pub async fn write(hub: &Writer, secret: &Secret) -> Result<(), ApiError> {
     match create(hub, secret).await {
-        Err(ApiError::AlreadyExists(_)) => hub.replace(secret).await.map(drop),
+        Err(ApiError::AlreadyExists(_)) => {
+            // An empty version replaces any. No reader can get a wrong value by that, because each checks the digest.
+            let mut secret = secret.clone();
+            secret.metadata.resource_version = Some(String::new());
+            hub.replace(&secret).await.map(drop)
+        }
         other => other,
     }
 }

@@ -128,7 +128,7 @@ fn version_waits_for_its_values(fleet: &Fleet) {
     app.wait();
     let [values, envelope, placement] = printed(app, "two");
     fleet.apply("hub", &format!("{envelope}\n---\n{placement}"));
-    app.says("waits for the values of Secret waiting/db in Secret windlass-secrets/windlass-app-waiting-0-");
+    app.says("waits for the values of Secret waiting/db in Secret windlass-secrets/windlass-app-waiting-part0-");
     assert_eq!(
         (app.index(), passwords(app)),
         ("0".to_owned(), ["one"; 2].map(String::from))
@@ -233,7 +233,7 @@ fn envelope_with_values_stays_and_makes_no_new_version(fleet: &Fleet) {
     fleet.apply("hub", &format!("{envelope}\n---\n{placement}"));
     app.wait();
     assert_eq!(passwords(app), ["one"; 2]);
-    let stored = || fleet.get("hub", "clusterresourceenvelope earlier-0", "{.data}");
+    let stored = || fleet.get("hub", "clusterresourceenvelope earlier-part0", "{.data}");
     assert!(!stored().contains("secret-value:"));
     app.place(&[&secret("one")], "");
     assert!(stored().contains("secret-value:"));
@@ -248,6 +248,6 @@ fn other_placements_skip_an_apps_values(fleet: &Fleet) {
         .unwrap();
     app.wait();
     let names = |cluster| app.on(cluster, "secrets", "{.items[*].metadata.name}");
-    assert!(names("hub").starts_with("windlass-app-inner-0-"));
+    assert!(names("hub").starts_with("windlass-app-inner-part0-"));
     assert_eq!(MEMBERS.map(names), ["db"; 2]);
 }

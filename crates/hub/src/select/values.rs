@@ -43,7 +43,7 @@ impl Resources {
             let advice = match self.read_values(&from).await {
                 Ok(values) => {
                     *envelope = values.revealed(envelope);
-                    "restore it, apply the whole output of --print, or run windlass place again"
+                    "restore it, apply the whole output of --print, or place the app again"
                         .to_owned()
                 }
                 Err(ApiError::Rejected(_))

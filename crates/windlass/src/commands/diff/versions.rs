@@ -34,6 +34,7 @@ pub(crate) async fn read_diff(
     let after = read_content(hub, placement, to, new, filter)
         .await
         .map_err(failure)?;
+    let (before, after) = (before.concealed(), after.concealed());
     let objects = differing_objects(&before.manifests, &after.manifests);
     let diffs = objects
         .iter()
