@@ -4,7 +4,7 @@
 use std::collections::BTreeSet;
 use std::path::Path;
 
-use serde_json::{Value, json};
+use serde_json::json;
 use windlass_render::fields::{decode_base64_text, encode_base64};
 use windlass_tests::charts::{Chart, Helm, Web};
 use windlass_tests::pages::examples;
@@ -243,9 +243,16 @@ fn values_are_only_in_secrets_through_a_change_a_rollback_and_a_removal(bed: &Be
     {
         shown += &chart.run(&format!("windlass remove {name} --yes")).unwrap();
     }
+    let prune = "windlass place git -f git.yaml --print | kubectl delete --ignore-not-found -f -";
+    shown += &chart.run(prune).unwrap();
     eventually("no Secret with placed values is left", || {
-        let all = fleet.kubectl("hub", "get secrets -A -l windlass.dev/values-for -o json");
-        all.parse::<Value>().unwrap()["items"] == json!([])
+        let left = fleet.get(
+            "hub",
+            "secrets -A -l windlass.dev/values-for",
+            "{..metadata.name}",
+        );
+        println!("left: {left}");
+        left.is_empty()
     });
 
     shown += &[

@@ -37,7 +37,7 @@ pub(crate) fn tests() -> Vec<Group> {
         variants::one_clusters_problem_stays_there,
         variants::value_that_the_chart_rejects_holds_only_its_cluster,
         variants::claim_stays_when_a_label_selects_a_variant_without_it,
-        variants::setting_beside_a_password_follows_a_variable_or_holds_its_cluster,
+        variants::setting_beside_a_password_follows_a_variable_and_a_variant,
         variants::rollback_restores_each_clusters_values,
     };
     let large = scenarios! { Bed::up_large; variants::helm_runs_per_variant_and_not_per_cluster, };

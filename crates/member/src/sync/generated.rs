@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use kube::ResourceExt;
+use serde_json::Value;
 use windlass_api::work::AppliedWork;
 use windlass_cluster::ApiError;
 use windlass_render::generated::{self, LiveCounterpart, ObjectWithGeneratedFields};
@@ -62,8 +63,13 @@ async fn read(
             .await?
             .map(Arc::new),
     };
+    // An item of a list has no kind, and only that shows which fields are base64.
+    let with_kind = |mut object: Value| {
+        (object["apiVersion"], object["kind"]) = (id.api_version().into(), id.kind.as_str().into());
+        object
+    };
     Ok(live.map(|live| LiveCounterpart {
-        object: as_json(&live),
+        object: with_kind(as_json(&live)),
         is_ours: work.uid().is_some_and(|uid| {
             is_owned_by(&live, &uid) || is_placed_by(&live, &uid, inventory_of(work).get(id))
         }),

@@ -186,7 +186,7 @@ pub(super) fn claim_stays_when_a_label_selects_a_variant_without_it(bed: &Bed) {
     );
 }
 
-pub(super) fn setting_beside_a_password_follows_a_variable_or_holds_its_cluster(bed: &Bed) {
+pub(super) fn setting_beside_a_password_follows_a_variable_and_a_variant(bed: &Bed) {
     let addon = bed.addon("beside", "in-url");
     let rules = |name: &str| {
         json!({"clusterValues": [{"name": name, "values": {"host": "${MEMBER-CLUSTER-VALUE-beside}"}},
@@ -194,17 +194,20 @@ pub(super) fn setting_beside_a_password_follows_a_variable_or_holds_its_cluster(
     };
     set_values(bed, addon, ["one", "one"]);
     addon.install("1.0.0", &rules("all"));
-    let [first, _] = addon.on_members("configmap db", "{.data.url}");
-    let changed = first.replace("@one", "@two");
+    let first = addon.on_members("configmap db", "{.data.url}");
+    let have = |hosts: [&str; 2]| {
+        let urls = [0, 1].map(|at| first[at].replace("@one", &format!("@{}", hosts[at])));
+        addon.members_get("configmap db", "{.data.url}", [&urls[0], &urls[1]]);
+    };
     set_value(bed, addon, MEMBERS[0], "two");
-    addon.members_get("configmap db", "{.data.url}", [&changed, &first]);
+    have(["two", "one"]);
 
     addon.install("2.0.0", &rules("renamed"));
     set_value(bed, addon, MEMBERS[1], "two");
-    addon.members_get("configmap db", "{.data.url}", [&changed; 2]);
+    have(["two", "two"]);
 
     label(bed, addon, MEMBERS[1], "prod");
-    addon.placement_says("has its own generated value in it");
+    have(["two", "prod"]);
 }
 
 pub(super) fn rollback_restores_each_clusters_values(bed: &Bed) {
@@ -250,7 +253,8 @@ pub(super) fn helm_runs_per_variant_and_not_per_cluster(bed: &Bed) {
     counts("167 167 166");
     let runs = bed.helm_runs();
     println!("Helm ran {runs} times");
-    assert!(runs <= 15, "{runs}");
+    // Three runs generate the password of the one cluster that gets the Addon.
+    assert!(runs <= 15 + 3, "{runs}");
     bed.fleet.apply("hub", &cluster(500));
     counts("167 167 167");
     assert_eq!(bed.helm_runs(), runs);
