@@ -31,7 +31,7 @@ const ABILITIES: [(&str, &str); 3] = [
     ),
     (
         condition_types::RESTARTS_WORKLOADS,
-        "The agent restarts workloads for changed ConfigMaps and Secrets",
+        "The agent restarts workloads for changed ConfigMaps and Secrets, and follows references to their values",
     ),
 ];
 

@@ -7,7 +7,8 @@
 //! | d42ee3e8 | also the condition `RestartsWorkloads` | 1: it can't follow references to the values of Secrets |
 //!
 //! Agents are upgraded first, so today's agent reads the orders of all these hubs. They know it by the three signs
-//! above, and their CRDs drop its number. So it must report those signs.
+//! above, and their CRDs drop its number. So it must report those signs. Its number is also missing in the first report that a
+//! later hub finds, so the message of `RestartsWorkloads` shows protocol 2.
 
 use serde_json::Value;
 use windlass_api::member::{AGENT_PROTOCOL, AgentStatus};
@@ -36,7 +37,8 @@ fn implied_protocol(agent: &AgentStatus) -> Option<i32> {
         .is_some_and(|it| own_reasons.contains(&&*it.reason));
     // An agent leaves the conditions of the one before it in place, but overwrites the reason.
     if has_own_reason && is_true(conditions, condition_types::RESTARTS_WORKLOADS) {
-        return Some(FIRST_NUMBERED);
+        let restarts = find(conditions, condition_types::RESTARTS_WORKLOADS)?;
+        return Some(FIRST_NUMBERED + i32::from(restarts.message.contains("follows references")));
     }
     let joined = find(conditions, condition_types::JOINED)?;
     (has_own_reason || joined.message.starts_with("Windlass agent")).then_some(0)
@@ -96,16 +98,25 @@ mod tests {
                 None,
                 Some(1),
             ),
+            (
+                "ours under an earlier hub",
+                signed,
+                ours,
+                "RestartsWorkloads follows references",
+                None,
+                Some(2),
+            ),
             ("numbered", signed, ours, restarts, Some(7), Some(7)),
         ] {
             let condition = |type_: &str, reason: &str, message: &str| {
                 json!({"type": type_, "status": "True", "reason": reason, "message": message,
                        "lastTransitionTime": "2026-01-01T00:00:00Z"})
             };
+            let (type_, message) = other.split_once(' ').unwrap_or((other, ""));
             let conditions = [
                 condition("Joined", "R", joined),
                 condition("Healthy", healthy, ""),
-                condition(other, other, ""),
+                condition(type_, type_, message),
             ];
             let status = json!({"agentStatus": [{"type": "MemberAgent", "conditions": conditions, "protocol": number}]});
             let mut cluster = MemberCluster {

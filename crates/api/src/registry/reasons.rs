@@ -258,7 +258,7 @@ entries! {
             PROVIDER_TOKEN_ACCEPTED = "ProviderTokenAccepted", Reason;
             /// The cluster has not seen such a token yet.
             PROVIDER_TOKEN_UNTESTED = "ProviderTokenUntested", Reason;
-            /// The agent can't renew its token.
+            /// The hub or the agent can't renew its token.
             RENEWAL_FAILED = "RenewalFailed", Reason;
             /// The agent is silent, and its token has expired.
             TOKEN_EXPIRED = "TokenExpired", Reason;

@@ -3,12 +3,22 @@
 use windlass_tests::upgrades::{App, Baseline, MEMBERS, PULLED, ROLLING, probe, rest};
 use windlass_tests::{Fleet, eventually};
 
-use super::{earlier_fleet, upgrade};
+use super::{earlier_fleet, replace_hub, upgrade, upgrade_agent};
 
-pub(super) fn earlier_agent_places_changes_repairs_and_removes() {
+pub(super) fn earlier_agent_keeps_its_apps_until_it_is_upgraded() {
     let mut fleet = earlier_fleet("agent");
     place(&fleet, "old");
-    upgrade(&mut fleet, &[]);
+    rest(&fleet);
+    let before = Baseline::of_members(&fleet, &MEMBERS);
+    replace_hub(&mut fleet);
+    fleet.wait_for_reason(
+        &format!("cluster {PULLED}"),
+        "AgentCompatible",
+        "OtherProtocol",
+    );
+    rest(&fleet);
+    before.assert_same(&Baseline::of_members(&fleet, &MEMBERS));
+    upgrade_agent(&mut fleet);
     place(&fleet, "new");
     changes_repairs_and_removes(&fleet);
 }
@@ -20,9 +30,7 @@ pub(super) fn new_agent_works_under_the_earlier_hub_and_through_its_upgrade() {
     place(&fleet, "stays");
     rest(&fleet);
     let before = Baseline::of_members(&fleet, &MEMBERS);
-    fleet.use_binary(windlass_tests::binary());
-    fleet.join_pull(PULLED, &[]);
-    fleet.start_agent(PULLED);
+    upgrade_agent(&mut fleet);
     probe(&fleet, &MEMBERS);
     rest(&fleet);
     before.assert_same(&Baseline::of_members(&fleet, &MEMBERS));

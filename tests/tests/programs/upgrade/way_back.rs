@@ -80,8 +80,6 @@ fn saved(fleet: &Fleet, kind: &str) -> Vec<Value> {
 /// Adds an object and an app after the upgrade. Then stops the new hub, and returns what the members have.
 fn upgrade_and_change(fleet: &mut Fleet) -> Baseline {
     upgrade(fleet, &[]);
-    fleet.join_pull(PULLED, &[]);
-    fleet.start_agent(PULLED);
 
     let config = place::config_map("added", "1").replace("$NS", "changed");
     fleet.apply("hub", &config);
