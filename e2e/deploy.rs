@@ -121,6 +121,7 @@ pub(crate) fn tests() -> Vec<Group> {
             reapplying_the_manifests_changes_nothing,
             hub_pods_pass_pod_security_and_guard_rails,
             hub_account_has_only_the_rights_it_needs,
+        hub_creates_only_secrets_with_placed_values,
             own_rights::guard_rail_confines_the_hub_account_to_member_namespaces,
             own_rights::hub_account_deletes_only_the_placements_of_addons,
             hub_starts_with_the_arguments_of_its_deployment,
@@ -217,8 +218,8 @@ fn hub_account_has_only_the_rights_it_needs(fleet: &Fleet) {
         ("create events.events.k8s.io -n default", "yes"),
         ("patch events.events.k8s.io -n default", "yes"),
         ("list secrets -n web", "yes"),
-        ("update secrets -n web", "no"),
-        ("create secrets -n fleet-system", "no"),
+        ("delete secrets -n web", "no"),
+        ("patch secrets -n web", "no"),
         ("update secrets -n fleet-system", "yes"),
         ("update configmaps -n web", "no"),
         ("create pods -n fleet-system", "no"),
@@ -280,7 +281,6 @@ fn hub_account_has_only_the_rights_it_needs(fleet: &Fleet) {
             "bind clusterroles.rbac.authorization.k8s.io/cluster-admin",
             "no",
         ),
-        ("create secrets -n kube-system", "no"),
         // The hub deletes member namespaces. RBAC can't limit the right to those, so a guard rail does.
         ("delete namespaces", "yes"),
     ];
@@ -294,6 +294,29 @@ fn hub_account_has_only_the_rights_it_needs(fleet: &Fleet) {
             "{what}: {said}"
         );
     }
+}
+
+/// RBAC can't limit the right to the members' namespaces, so a guard rail does.
+fn hub_creates_only_secrets_with_placed_values(fleet: &Fleet) {
+    fleet.kubectl("hub", "create namespace fleet-member-values");
+    for (namespace, type_, is_allowed) in [
+        ("windlass-secrets", "windlass.dev/values", true),
+        ("fleet-member-values", "windlass.dev/values", true),
+        ("fleet-member-values", "Opaque", false),
+        ("fleet-system", "windlass.dev/values", false),
+        ("kube-system", "windlass.dev/values", false),
+    ] {
+        let args = format!(
+            "create secret generic a -n {namespace} --type={type_} --dry-run=server --as={ACCOUNT}"
+        );
+        eventually(&format!("{args} is allowed: {is_allowed}"), || match fleet
+            .try_kubectl("hub", &args, None)
+        {
+            Ok(_) => is_allowed,
+            Err(why) => !is_allowed && why.contains("the hub may not CREATE this Secret"),
+        });
+    }
+    fleet.kubectl("hub", "delete namespace fleet-member-values");
 }
 
 fn hub_starts_with_the_arguments_of_its_deployment(fleet: &mut Fleet) {

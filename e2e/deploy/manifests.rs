@@ -23,8 +23,8 @@ fn no_write_right_has_a_wildcard() {
         .collect();
     assert_eq!(
         roles.len(),
-        5,
-        "write, read, what agents get, the namespace's, the bypass"
+        6,
+        "write, read, what agents get, those of two namespaces, the bypass"
     );
     for rule in roles
         .iter()

@@ -101,7 +101,7 @@ pub(crate) async fn check_rights(hub: &Writer) -> Result<(), InstalledError> {
 
 /// Whether the hub may read Secrets in all namespaces. If the API server doesn't say, it tries.
 pub(crate) async fn may_read_secrets(hub: &Writer) -> bool {
-    !rights::read_secrets().is_denied(hub).await.unwrap_or(false)
+    rights::may_read_secrets(hub).await.unwrap_or(true)
 }
 
 /// Compares the installed CRDs with the hub's. It skips one that is missing, because the watches report that, and

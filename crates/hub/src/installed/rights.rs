@@ -85,7 +85,7 @@ impl Right {
             && (names.is_empty() || self.name.as_ref().is_some_and(|it| names.contains(it)))
     }
 
-    pub(super) async fn is_denied(&self, hub: &Writer) -> Result<bool, ApiError> {
+    async fn is_denied(&self, hub: &Writer) -> Result<bool, ApiError> {
         let (resource, subresource) = self.resource_and_subresource();
         let mut review = SelfSubjectAccessReview::default();
         review.spec.resource_attributes = Some(ResourceAttributes {
@@ -115,14 +115,17 @@ impl fmt::Display for Right {
     }
 }
 
-pub(super) fn read_secrets() -> Right {
-    Right {
+/// Whether the hub may read Secrets in all namespaces.
+pub(super) async fn may_read_secrets(hub: &Writer) -> Result<bool, ApiError> {
+    let right = Right {
         group: String::new(),
         resource: "secrets".to_owned(),
         name: None,
         namespace: None,
         verb: "get".to_owned(),
-    }
+    };
+    let rules = listed_rules(hub, EMPTY_NAMESPACE).await?;
+    Ok(rules.iter().any(|it| right.is_granted_by(it)) || !right.is_denied(hub).await?)
 }
 
 fn rights_of(rule: &ResourceRule, namespace: Option<&str>) -> Vec<Right> {

@@ -327,9 +327,9 @@ fn credentials_condition_is_copied_only_while_the_windlass_agent_reports() {
 fn only_another_protocol_is_reported_as_incompatible() {
     let mut cluster = cluster(None);
     for (protocol, expected) in [
-        (Some(0), "OtherProtocol"),
-        (Some(1), ""),
-        (Some(2), "OtherProtocol"),
+        (Some(1), "OtherProtocol"),
+        (Some(2), ""),
+        (Some(3), "OtherProtocol"),
         (None, ""),
     ] {
         let report = report(|status| status["agentStatus"][0]["protocol"] = json!(protocol));
