@@ -298,10 +298,11 @@ fn converted_order_needs_no_rewrite() {
     let mut known = Known::default();
     known.snapshots.insert(3, "h".to_owned());
     let current = order(&[Arc::new(config("a"))], known).0.text();
-    let stored = current
-        .replace(r#""protocol":1,"#, "")
-        .replace("Deliver", "DeliverPacks");
-    let [current, stored] = [current, stored].map(|it| OrderId::of(&it).unwrap());
-    assert_ne!(stored.text, current.text);
-    assert_eq!(stored.essence, current.essence);
+    let with_protocol = |field: &str| current.replace(r#""protocol":2,"#, field);
+    let unnumbered = with_protocol("").replace("Deliver", "DeliverPacks");
+    for stored in [unnumbered, with_protocol(r#""protocol":1,"#)] {
+        let [current, stored] = [&current, &stored].map(|it| OrderId::of(it).unwrap());
+        assert_ne!(stored.text, current.text);
+        assert_eq!(stored.essence, current.essence);
+    }
 }
