@@ -39,7 +39,7 @@ impl OwnValuesNeed {
         let mut by_addon = BTreeMap::<String, (Vec<Value>, BTreeSet<String>)>::new();
         for manifest in variant {
             let Some(mut marks) =
-                marks_awaiting_values(manifest).filter(|it| it.needs_live_object())
+                marks_awaiting_values(manifest).filter(GeneratedFields::needs_live_object)
             else {
                 continue;
             };

@@ -166,7 +166,12 @@ impl World {
             wish.variants().iter().for_each(|it| self.apply(it));
         }
         let values = serde_json::json!({ "apiVersion": "v1", "kind": "Namespace", "metadata": { "name": SECRETS_NAMESPACE } });
-        self.hub().put(&collection(&values), &values);
+        if all
+            .iter()
+            .any(|it| it["metadata"]["namespace"] == SECRETS_NAMESPACE)
+        {
+            self.hub().put(&collection(&values), &values);
+        }
         while !all.is_empty() {
             let object =
                 all.swap_remove(usize::try_from(self.random.below(all.len() as u64)).unwrap());
