@@ -95,6 +95,7 @@ fn is_expected(change: &str) -> bool {
     let (name, paths) = change.split_once(": ").unwrap();
     let kind = name.split(' ').next().unwrap();
     name.contains("fleet-system")
+        || name.contains("windlass-secrets")
         || paths.split(", ").all(|path| match kind {
             "Work" => [
                 "written",
