@@ -7,8 +7,9 @@
 //! | d42ee3e8 | also the condition `RestartsWorkloads` | 1: it can't follow references to the values of Secrets |
 //!
 //! Agents are upgraded first, so today's agent reads the orders of all these hubs. They know it by the three signs
-//! above, and their CRDs drop its number. So it must report those signs. Its number is also missing in the first report that a
-//! later hub finds, so the message of `RestartsWorkloads` shows protocol 2.
+//! above, and their CRDs drop its number. So it must report those signs. Its number is also missing in the first report
+//! that a later hub finds, so the message of `RestartsWorkloads` shows protocol 2. A new condition could not: an earlier
+//! agent that replaces ours would leave it in place.
 
 use serde_json::Value;
 use windlass_api::member::{AGENT_PROTOCOL, AgentStatus};

@@ -60,6 +60,7 @@ fn has_started(status: &BindingStatus) -> bool {
     let is_available = status.state.progress.is_available()
         // A Job is available even if only some of its Pods can run.
         && status.state.failing.is_none()
+        // Only a status that is known to be missing counts. KubeFleet's agent doesn't report whether there is one.
         && !status.state.lacks_status;
     is_available && !status.state.has_outdated_pods
 }
