@@ -93,6 +93,26 @@ impl<'a> LoadedAssignment<'a> {
     /// # Errors
     /// An override can't be applied, or an object can't be placed.
     pub fn manifests(&self, confinement: &Confinement) -> Result<Arc<[Arc<Manifest>]>, Refusal> {
+        self.manifests_from(&self.variant()?, confinement)
+    }
+
+    /// The manifests of the cluster's variant, before overrides.
+    ///
+    /// # Errors
+    /// The cluster lacks a label or value, or the version lacks its variant.
+    pub fn variant(&self) -> Result<Arc<[Arc<Manifest>]>, Refusal> {
+        render::variant_manifests(self.content, self.cluster, &self.labels)
+    }
+
+    /// As [`Self::manifests`], for a caller that has the [variant](Self::variant).
+    ///
+    /// # Errors
+    /// As [`Self::manifests`].
+    pub fn manifests_from(
+        &self,
+        variant: &Arc<[Arc<Manifest>]>,
+        confinement: &Confinement,
+    ) -> Result<Arc<[Arc<Manifest>]>, Refusal> {
         let overridden = |manifests: &Arc<[Arc<Manifest>]>| {
             render::apply_overrides(
                 self.content,
@@ -103,10 +123,9 @@ impl<'a> LoadedAssignment<'a> {
                 confinement,
             )
         };
-        let chosen = &render::variant_manifests(self.content, self.cluster, &self.labels)?;
         let manifests = match &self.shares {
-            Some(record) => shares::render_with_shares(record, self.cluster, chosen, overridden),
-            None => overridden(chosen),
+            Some(record) => shares::render_with_shares(record, self.cluster, variant, overridden),
+            None => overridden(variant),
         }?;
         hooks::validate_hooks(&manifests).map_err(Refusal::Content)?;
         Ok(manifests)

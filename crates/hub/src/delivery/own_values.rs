@@ -3,12 +3,9 @@
 
 use std::sync::Arc;
 
+use windlass_api::ObjectKey;
 use windlass_api::scoped::Binding;
-use windlass_api::{ObjectKey, values};
 use windlass_cluster::ApiError;
-use windlass_plan::content::Content;
-use windlass_plan::overrides::pinned::labels_for;
-use windlass_plan::render::variant_manifests;
 use windlass_render::generated::has_generated_fields;
 use windlass_render::generated::own::{OwnRenders, OwnValuesNeed, with_own_values};
 use windlass_render::manifest::Manifest;
@@ -24,31 +21,22 @@ pub(super) enum OwnValuesState {
 }
 
 impl Delivery {
+    /// `manifests` are the `variant` with the cluster's overrides.
     pub(super) async fn add_own_values(
         &self,
         binding: &Binding,
-        content: &Content,
+        variant: &[Arc<Manifest>],
         mut manifests: Arc<[Arc<Manifest>]>,
     ) -> Result<OwnValuesState, ApiError> {
         if !has_generated_fields(&manifests) {
             return Ok(OwnValuesState::Added(manifests));
         }
-        let (key, name) = (ObjectKey::of(binding), &binding.spec.target_cluster);
-        let cluster = self.world.cluster(name);
-        let labels = cluster
-            .as_deref()
-            .map(values::labels_and_values)
-            .unwrap_or_default();
-        // The labels may have changed since the manifests were rendered. That wakes the binding.
-        let Ok(variant) = variant_manifests(content, name, &labels_for(binding, &labels)) else {
-            return Ok(OwnValuesState::Rendering);
-        };
-        for need in OwnValuesNeed::all_of(&variant) {
+        for need in OwnValuesNeed::all_of(variant) {
             let renders = self.own_renders(binding, &need.addon).await?;
             let Some(own) = renders.get(&need) else {
-                return Ok(self.request_own_render(&key, &need));
+                return Ok(self.request_own_render(&ObjectKey::of(binding), &need));
             };
-            match with_own_values(&manifests, &variant, &need, own) {
+            match with_own_values(&manifests, variant, &need, own) {
                 Ok(adapted) => manifests = adapted.into(),
                 Err(why) => return Ok(OwnValuesState::Failed(why)),
             }

@@ -42,6 +42,8 @@ pub(super) struct OverriddenContent {
     effect: Effect,
     /// Whether an override snapshot that the binding refers to is missing.
     incomplete: bool,
+    /// The manifests before overrides; none if the cluster has no variant.
+    variant: Arc<[Arc<Manifest>]>,
     pub manifests: Result<Arc<[Arc<Manifest>]>, Refusal>,
 }
 
@@ -138,11 +140,22 @@ impl Delivery {
                 Next::Backoff(Some(Duration::from_secs(1))),
             ),
         };
+        let why = format!("resource snapshot {name} {problem}");
+        self.hold_delivery(binding, placement, &why).await?;
+        Ok(Break(next))
+    }
+
+    /// Leaves the cluster as it is, and says why.
+    async fn hold_delivery(
+        &self,
+        binding: &Binding,
+        placement: &Placement,
+        why: &str,
+    ) -> Result<(), ApiError> {
         self.pause_outdated_desired_state(binding, placement)
             .await?;
-        let message = format!("resource snapshot {name} {problem}; {UNCHANGED}");
-        self.report_undeliverable(binding, message).await?;
-        Ok(Break(next))
+        self.report_undeliverable(binding, format!("{why}; {UNCHANGED}"))
+            .await
     }
 
     /// Applies the binding's overrides to the content, and chooses the health rules.
@@ -176,14 +189,12 @@ impl Delivery {
                 return Ok(Break(Next::Event));
             }
         };
-        let manifests = match Box::pin(self.add_own_values(binding, &content, manifests)).await? {
+        let own = self.add_own_values(binding, &overridden.variant, manifests);
+        let manifests = match Box::pin(own).await? {
             OwnValuesState::Added(manifests) => manifests,
             OwnValuesState::Rendering => return Ok(Break(Next::Event)),
             OwnValuesState::Failed(why) => {
-                self.pause_outdated_desired_state(binding, placement)
-                    .await?;
-                self.report_undeliverable(binding, format!("{why}; {UNCHANGED}"))
-                    .await?;
+                self.hold_delivery(binding, placement, &why).await?;
                 return Ok(Break(Next::Backoff(Some(Duration::from_secs(5)))));
             }
         };
@@ -259,10 +270,12 @@ impl Delivery {
             .unwrap_or_default();
         let find = |key| self.world.overrides.version_for(binding, key);
         let loaded = LoadedAssignment::of(binding, content, labels, &find);
+        let variant = loaded.variant();
         OverriddenContent {
             effect: loaded.effect(),
             incomplete: !loaded.is_complete(),
-            manifests: loaded.manifests(&self.confinement),
+            variant: variant.as_ref().cloned().unwrap_or_default(),
+            manifests: variant.and_then(|it| loaded.manifests_from(&it, &self.confinement)),
         }
     }
 
