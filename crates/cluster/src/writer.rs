@@ -15,8 +15,8 @@
 //! | delete | none, another one of that name, or one that is being deleted | done |
 //! | delete | the unchanged object | transient |
 //!
-//! Applies and JSON patches can be sent again without harm, so a missing answer counts as an outage. If the read
-//! fails, too, the result is transient.
+//! If the read fails, too, the result is transient. Applies, overwrites and JSON patches can be sent again without
+//! harm, so a missing answer counts as an outage.
 
 mod body;
 mod reads;
@@ -176,6 +176,21 @@ impl Writer {
     {
         let (url, kind) = (url_of(object)?, K::DynamicType::of(object));
         self.decode_response(&self.put(&url, "", &WriteBody::of(object, &kind)?).await?)
+    }
+
+    /// Replaces an object whatever its state, so the caller needs no right to read it. Custom resources don't allow that.
+    ///
+    /// # Errors
+    /// See [`ApiError`].
+    pub async fn overwrite<K>(&self, object: &K) -> Result<(), ApiError>
+    where
+        K: Resource<DynamicType = ()> + Serialize,
+    {
+        let (url, manager) = (url_with_kind(&(), object)?, self.field_manager);
+        let path = format!("{url}?fieldManager={manager}&fieldValidation=Ignore");
+        let body = WriteBody::of(object, &())?.text;
+        let answer = self.send(Method::PUT, &path, JSON, body).await;
+        answer.map(drop).map_err(ExchangeFailure::into_error)
     }
 
     /// As [`Self::replace`], and ends the tracking of managed fields. That makes the object smaller, and every later

@@ -383,9 +383,9 @@ impl Contents {
             let values = SecretValues::of(selection.manifests.iter().map(|it| &it.object));
             secret_values::objects_mut(&mut part).for_each(|it| values.reveal(it));
             if is_whole(&part)
-                && let Some(copy) = secret_values::split_snapshot(placement, &mut part.clone())
+                && let Some(split) = secret_values::split_snapshot(placement, &part)
             {
-                secret_values::write(&self.writer, &copy).await?;
+                secret_values::write(&self.writer, &split.values).await?;
             }
         }
         Ok(Some(part))

@@ -1,6 +1,6 @@
 //! Reads and writes the Secrets that have the values of envelopes, snapshots and Works
-//! ([`windlass_render::secret_values`]). A Secret is written before its holder, and deleted before it, so no value
-//! outlives what refers to it.
+//! ([`windlass_render::secret_values`]). The Secret of an envelope or a snapshot is written before it, and deleted
+//! before it, so no value outlives what refers to it. A Work owns its Secret instead.
 
 use std::sync::Arc;
 
@@ -34,6 +34,11 @@ pub async fn read(hub: &Client, from: &ValuesSecret) -> Result<SecretValues, Api
     Ok(found.map(SecretValues::in_secret).unwrap_or_default())
 }
 
+/// As [`read`]; also none if the caller may not read the Secret.
+async fn read_if_allowed(hub: &Client, from: &ValuesSecret) -> Result<SecretValues, ApiError> {
+    Ok(none_if_refused(read(hub, from).await)?.unwrap_or_default())
+}
+
 /// Gives objects their values. They keep their references if the values are missing, or if the caller may not read
 /// them.
 ///
@@ -47,7 +52,7 @@ pub async fn reveal(
     if !objects.iter().any(has_references) {
         return Ok(());
     }
-    let values = none_if_refused(read(hub, from).await)?.unwrap_or_default();
+    let values = read_if_allowed(hub, from).await?;
     objects.iter_mut().for_each(|it| values.reveal(it));
     Ok(())
 }
@@ -58,7 +63,7 @@ pub async fn reveal(
 /// The hub did not answer.
 pub async fn reveal_snapshot(hub: &Client, part: &mut Snapshot) -> Result<(), ApiError> {
     if let Some(from) = ValuesSecret::of_snapshot(&part.metadata) {
-        let values = none_if_refused(read(hub, &from).await)?.unwrap_or_default();
+        let values = read_if_allowed(hub, &from).await?;
         objects_mut(part).for_each(|it| values.reveal(it));
     }
     Ok(())
@@ -72,7 +77,7 @@ pub async fn read_for_group(hub: &Client, group: &Group) -> Result<SecretValues,
     let mut values = SecretValues::default();
     for part in group.objects() {
         if let Some(from) = ValuesSecret::of_snapshot(&part.metadata) {
-            values.extend(none_if_refused(read(hub, &from).await)?.unwrap_or_default());
+            values.extend(read_if_allowed(hub, &from).await?);
         }
     }
     Ok(values)
@@ -82,18 +87,14 @@ pub(crate) fn objects_mut(part: &mut Snapshot) -> impl Iterator<Item = &mut Valu
     part.spec.selected_resources.iter_mut().map(|it| &mut it.0)
 }
 
-/// Creates or replaces a Secret. This needs no right to read it.
+/// Creates or replaces a Secret. This needs no right to read it. A late write can take a value away, but never gives
+/// a reference the wrong one, because readers check the digest.
 ///
 /// # Errors
 /// The hub did not answer, or refused.
 pub async fn write(hub: &Writer, secret: &Secret) -> Result<(), ApiError> {
     match create(hub, secret).await {
-        Err(ApiError::AlreadyExists(_)) => {
-            // An empty version replaces any. No reader can get a wrong value by that, because each checks the digest.
-            let mut secret = secret.clone();
-            secret.metadata.resource_version = Some(String::new());
-            hub.replace(&secret).await.map(drop)
-        }
+        Err(ApiError::AlreadyExists(_)) => hub.overwrite(secret).await,
         other => other,
     }
 }
@@ -129,16 +130,26 @@ pub(crate) async fn create_namespace(hub: &Writer) -> Result<(), ApiError> {
     }
 }
 
-/// Takes the values out of a part of a snapshot, and returns the Secret for them; none if it has no values.
-pub(crate) fn split_snapshot(placement: &ObjectKey, part: &mut Snapshot) -> Option<Secret> {
+/// A part of a snapshot as it is stored.
+pub(crate) struct SplitSnapshot {
+    pub with_references: Snapshot,
+    pub values: Secret,
+}
+
+/// None if the part has no values.
+pub(crate) fn split_snapshot(placement: &ObjectKey, part: &Snapshot) -> Option<SplitSnapshot> {
     let objects = || part.spec.selected_resources.iter().map(|it| &it.0);
     let (digest, values) = (values_digest(objects())?, SecretValues::of(objects()));
-    objects_mut(part).for_each(conceal);
+    let mut part = part.clone();
+    objects_mut(&mut part).for_each(conceal);
     part.annotations_mut()
         .insert(keys::SECRET_VALUES.to_owned(), digest);
     let mut copy = ValuesSecret::of_snapshot(&part.metadata)?.with(&values);
     copy.labels_mut().extend(labels_of(placement));
-    Some(copy)
+    Some(SplitSnapshot {
+        with_references: part,
+        values: copy,
+    })
 }
 
 /// Deletes the copies for a placement's snapshots, unless one that stays refers to them. It lists them, because a hub

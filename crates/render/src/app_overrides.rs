@@ -18,6 +18,7 @@ use crate::fields::{app_of, is_vouched};
 use crate::manifest::Manifest;
 use crate::object::ObjectId;
 use crate::overrides::Override;
+use crate::pods::items;
 use crate::variables::substitute_with;
 
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -54,17 +55,28 @@ pub fn selectors_of(one: &Value) -> impl Iterator<Item = &Value> {
 /// Whether an object is an override that may set the values of a Secret.
 #[must_use]
 pub fn may_set_secret_values(object: &Value) -> bool {
-    let rules = object["spec"]["policy"]["overrideRules"]
-        .as_array()
-        .into_iter()
-        .flatten();
-    let patches = rules
-        .filter_map(|it| it["jsonPatchOverrides"].as_array())
-        .flatten();
-    let mut paths = patches.filter_map(|it| it["path"].as_str());
-    is_override(object)
-        && selectors_of(object).any(|it| it["kind"] == "Secret" || it["kind"] == "Namespace")
-        && paths.any(|it| it.starts_with("/data") || it.starts_with("/stringData"))
+    !secret_patches(object).is_empty()
+}
+
+/// The pointers to what an override writes into `data` and `stringData`, if it may select a Secret.
+pub(crate) fn secret_patches(object: &Value) -> Vec<String> {
+    let may_be_secret = |it: &Value| it["kind"] == "Secret" || it["kind"] == "Namespace";
+    if !is_override(object) || !selectors_of(object).any(may_be_secret) {
+        return Vec::new();
+    }
+    let rules = items(&object["spec"]["policy"]["overrideRules"]);
+    let mut pointers = Vec::new();
+    for (rule, patches) in rules.map(|it| &it["jsonPatchOverrides"]).enumerate() {
+        for (at, patch) in items(patches).enumerate() {
+            let path = patch["path"].as_str().unwrap_or_default();
+            if path.starts_with("/data") || path.starts_with("/stringData") {
+                pointers.push(format!(
+                    "/spec/policy/overrideRules/{rule}/jsonPatchOverrides/{at}/value"
+                ));
+            }
+        }
+    }
+    pointers
 }
 
 /// The manifests of an opened snapshot that are no overrides.

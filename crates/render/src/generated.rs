@@ -361,6 +361,25 @@ pub fn manifests_with_live_values(
     Ok(adapted)
 }
 
+/// As [`manifests_with_live_values`], for a caller that knows which objects we have `placed`.
+///
+/// # Errors
+/// See [`preserve_live_values`].
+pub fn manifests_with_placed_values(
+    manifests: &[Arc<Manifest>],
+    placed: impl Fn(&Manifest) -> Option<Value>,
+) -> Result<Vec<Arc<Manifest>>, String> {
+    let marked = manifests.iter().enumerate().filter_map(|(at, manifest)| {
+        let mut marked = ObjectWithGeneratedFields::of(manifest)?;
+        marked.live = placed(manifest).map(|object| LiveCounterpart {
+            object,
+            is_ours: true,
+        });
+        Some((at, marked))
+    });
+    manifests_with_live_values(manifests, BTreeMap::from_iter(marked))
+}
+
 /// Whether any manifest has generated fields.
 #[must_use]
 pub fn has_generated_fields(manifests: &[Arc<Manifest>]) -> bool {

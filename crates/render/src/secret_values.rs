@@ -29,13 +29,12 @@ use windlass_api::registry::keys;
 use windlass_api::{ObjectKey, text};
 use windlass_status::digest::Digest;
 
-use crate::app_overrides::{is_override, may_set_secret_values};
+use crate::app_overrides::{is_override, secret_patches};
 use crate::envelope::is_envelope;
 use crate::fields::{app_of, is_secret, is_vouched};
 use crate::generated::GeneratedFields;
 use crate::manifest::Manifest;
 use crate::object::ObjectId;
-use crate::pods::items;
 use crate::pointer;
 use crate::variables::substitute_with;
 
@@ -376,8 +375,7 @@ fn value_roots(object: &Value) -> Vec<String> {
         return Vec::from_iter(unread.chain(["/data", "/stringData"].map(str::to_owned)));
     }
     if is_override(object) {
-        let patches = may_set_secret_values(object).then(|| data_patches(object));
-        return patches.unwrap_or_default();
+        return secret_patches(object);
     }
     let generated = GeneratedFields::of(object).unwrap_or_default();
     Vec::from_iter(generated.value_fields().chain(&generated.copies).cloned())
@@ -387,23 +385,6 @@ fn is_read(annotation: &str) -> bool {
     let domain = annotation.split_once('/').unwrap_or_default().0;
     READ_DOMAINS.iter().any(|it| domain.ends_with(it))
         || annotation == "kubernetes.io/service-account.name"
-}
-
-/// The pointers to what an override writes into `data` and `stringData`.
-fn data_patches(object: &Value) -> Vec<String> {
-    let rules = items(&object["spec"]["policy"]["overrideRules"]);
-    let mut pointers = Vec::new();
-    for (rule, patches) in rules.map(|it| &it["jsonPatchOverrides"]).enumerate() {
-        for (at, patch) in items(patches).enumerate() {
-            let path = patch["path"].as_str().unwrap_or_default();
-            if path.starts_with("/data") || path.starts_with("/stringData") {
-                pointers.push(format!(
-                    "/spec/policy/overrideRules/{rule}/jsonPatchOverrides/{at}/value"
-                ));
-            }
-        }
-    }
-    pointers
 }
 
 #[cfg(test)]

@@ -135,7 +135,7 @@ pub(super) async fn read(
     Ok(Some(LiveEnvelope { object, digest }))
 }
 
-pub(super) fn values_secret(listed: &RenderedEnvelope) -> ValuesSecret {
+fn values_secret(listed: &RenderedEnvelope) -> ValuesSecret {
     ValuesSecret::of_addon(&key_of(listed))
 }
 

@@ -89,17 +89,17 @@ impl Actor {
         placement: &ObjectKey,
         part: &Snapshot,
     ) -> Result<Snapshot, ApiError> {
-        let mut stored = part.clone();
-        let copy = secret_values::split_snapshot(placement, &mut stored);
-        if let Some(copy) = &copy {
-            match secret_values::create(&self.writer, copy).await {
-                Ok(()) | Err(ApiError::AlreadyExists(_)) => {}
-                Err(error) => return Err(error),
-            }
+        let refused = |error| snapshot_marks::refused(part, error);
+        let Some(split) = secret_values::split_snapshot(placement, part) else {
+            return self.writer.create(part).await.map_err(refused);
+        };
+        match secret_values::create(&self.writer, &split.values).await {
+            Ok(()) | Err(ApiError::AlreadyExists(_)) => {}
+            Err(error) => return Err(error),
         }
-        let created = self.writer.create(&stored).await;
-        let mut live = created.map_err(|error| snapshot_marks::refused(part, error))?;
-        let values = copy.map(SecretValues::in_secret).unwrap_or_default();
+        let created = self.writer.create(&split.with_references).await;
+        let mut live = created.map_err(refused)?;
+        let values = SecretValues::in_secret(split.values);
         secret_values::objects_mut(&mut live).for_each(|it| values.reveal(it));
         Ok(live)
     }

@@ -6,13 +6,10 @@ use std::sync::Arc;
 use kube::core::DynamicObject;
 use serde::Serialize;
 use serde_json::{Value, json};
-use windlass_api::collections::CollectMap;
 use windlass_member::compare::differing_paths;
 use windlass_member::extract::manifest_of;
 use windlass_member::object::has_hash_of;
-use windlass_render::generated::{
-    LiveCounterpart, ObjectWithGeneratedFields, manifests_with_live_values,
-};
+use windlass_render::generated::manifests_with_placed_values;
 use windlass_render::manifest::{Manifest, ManifestId};
 
 /// The changes that the hub's version would make on a cluster.
@@ -51,7 +48,9 @@ pub(crate) fn diff_against_live(
     live: &BTreeMap<ManifestId, LiveObject>,
 ) -> Differences {
     let mut found = Differences::default();
-    for manifest in &with_live_values(manifests, live) {
+    // A cluster keeps its generated values, so they are no difference unless they conflict with the version.
+    let kept = manifests_with_placed_values(manifests, |it| Some(json!(live.get(&it.id)?.live)));
+    for manifest in kept.as_deref().unwrap_or(manifests) {
         let object = manifest.id.to_string();
         match live.get(&manifest.id) {
             None => found.created.push(object),
@@ -68,23 +67,6 @@ pub(crate) fn diff_against_live(
     let surplus = had.filter(|id| !wanted.contains(&id.any_version()));
     found.released = surplus.map(ToString::to_string).collect();
     found
-}
-
-/// A cluster keeps its generated values, so they are no difference unless they conflict with the version.
-fn with_live_values(
-    manifests: &[Arc<Manifest>],
-    live: &BTreeMap<ManifestId, LiveObject>,
-) -> Vec<Arc<Manifest>> {
-    let marked = manifests.iter().enumerate().filter_map(|(at, manifest)| {
-        let mut marked = ObjectWithGeneratedFields::of(manifest)?;
-        marked.live = live.get(&manifest.id).map(|it| LiveCounterpart {
-            object: json!(it.live),
-            is_ours: true,
-        });
-        Some((at, marked))
-    });
-    manifests_with_live_values(manifests, marked.collect_map())
-        .unwrap_or_else(|_| manifests.to_vec())
 }
 
 /// The paths that applying the manifest would change, including the fields that it would remove.

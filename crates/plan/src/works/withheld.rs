@@ -3,15 +3,12 @@
 use std::collections::HashMap;
 use std::sync::Arc;
 
-use windlass_api::collections::CollectMap;
 use windlass_api::conditions::ManifestReason;
 use windlass_api::pull::Work;
 use windlass_render::ObjectId;
 use windlass_render::chart_crds::{self, Authorship, CrdAction};
 use windlass_render::fields::move_string_data_to_data;
-use windlass_render::generated::{
-    LiveCounterpart, ObjectWithGeneratedFields, manifests_with_live_values,
-};
+use windlass_render::generated::manifests_with_placed_values;
 use windlass_render::manifest::Manifest;
 use windlass_render::secret_values::has_references;
 
@@ -50,12 +47,12 @@ pub fn keep_placed(manifests: &[Arc<Manifest>], works: Vec<Work>) -> Vec<Arc<Man
 /// Gives generated fields the values that the Works have, because KubeFleet's agent doesn't keep them.
 ///
 /// # Errors
-/// See [`manifests_with_live_values`].
+/// See [`manifests_with_placed_values`].
 pub fn preserve_generated_values(
     manifests: &[Arc<Manifest>],
     works: &[Work],
 ) -> Result<Vec<Arc<Manifest>>, String> {
-    let placed = |manifest: &Manifest| {
+    manifests_with_placed_values(manifests, |manifest| {
         let lists = works
             .iter()
             .filter_map(|it| it.spec.workload.as_ref()?.manifests.as_ref());
@@ -66,15 +63,6 @@ pub fn preserve_generated_values(
             .0
             .clone();
         move_string_data_to_data(&mut object);
-        Some(LiveCounterpart {
-            object,
-            is_ours: true,
-        })
-    };
-    let marked = manifests.iter().enumerate().filter_map(|(at, manifest)| {
-        let mut marked = ObjectWithGeneratedFields::of(manifest)?;
-        marked.live = placed(manifest);
-        Some((at, marked))
-    });
-    manifests_with_live_values(manifests, marked.collect_map())
+        Some(object)
+    })
 }

@@ -33,14 +33,6 @@ pub(crate) fn namespace(cluster: &MemberCluster) -> Namespace {
 /// right to delete clusters.
 #[must_use]
 pub(crate) fn role(cluster: &MemberCluster) -> Role {
-    let strings =
-        |words: &[&str]| -> Vec<String> { words.iter().map(|w| (*w).to_owned()).collect() };
-    let rule = |group: &str, resources: &[&str], verbs: &[&str]| PolicyRule {
-        api_groups: Some(strings(&[group])),
-        resources: Some(strings(resources)),
-        verbs: strings(verbs),
-        ..PolicyRule::default()
-    };
     let (cluster_group, placement_group) =
         (windlass_api::CLUSTER_GROUP, windlass_api::PLACEMENT_GROUP);
     let changes = ["get", "list", "watch", "update", "patch"];
@@ -73,10 +65,15 @@ pub(crate) fn role(cluster: &MemberCluster) -> Role {
 /// The rule for the values of Works. The hub can grant it only if it may read Secrets itself.
 #[must_use]
 pub(crate) fn read_secrets() -> PolicyRule {
+    rule("", &["secrets"], &["get"])
+}
+
+fn rule(group: &str, resources: &[&str], verbs: &[&str]) -> PolicyRule {
+    let strings = |words: &[&str]| Vec::from_iter(words.iter().map(|it| (*it).to_owned()));
     PolicyRule {
-        api_groups: Some(vec![String::new()]),
-        resources: Some(vec!["secrets".to_owned()]),
-        verbs: vec!["get".to_owned()],
+        api_groups: Some(strings(&[group])),
+        resources: Some(strings(resources)),
+        verbs: strings(verbs),
         ..PolicyRule::default()
     }
 }
