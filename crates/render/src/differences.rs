@@ -93,12 +93,17 @@ pub fn is_secret(group: &str, kind: &str, path: &str) -> bool {
 /// Replaces the values of a difference if they are secret.
 pub fn redact(group: &str, kind: &str, detail: &mut PatchDetail) {
     if is_secret(group, kind, &detail.path) {
-        for value in detail
-            .value_in_hub
-            .iter_mut()
-            .chain(&mut detail.value_in_member)
-        {
-            REDACTED.clone_into(value);
-        }
+        hide_values(detail);
+    }
+}
+
+/// Replaces both values of a difference.
+pub fn hide_values(detail: &mut PatchDetail) {
+    for value in detail
+        .value_in_hub
+        .iter_mut()
+        .chain(&mut detail.value_in_member)
+    {
+        REDACTED.clone_into(value);
     }
 }

@@ -118,6 +118,17 @@ impl GeneratedFields {
         self.value_fields().next().is_some()
     }
 
+    /// Whether a path is at, above or below a marked field. Any item of a list counts, because a cluster's may be in
+    /// another order.
+    #[must_use]
+    pub fn overlaps(&self, path: &str) -> bool {
+        let is_index = |it: &str| it == "-" || it.parse::<usize>().is_ok();
+        self.value_fields().chain(&self.copies).any(|field| {
+            let mut steps = field.split('/').zip(path.split('/'));
+            steps.all(|(ours, theirs)| ours == theirs || is_index(ours) && is_index(theirs))
+        })
+    }
+
     /// All marked fields but the copies.
     pub fn value_fields(&self) -> impl Iterator<Item = &String> {
         self.kept

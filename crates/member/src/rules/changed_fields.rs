@@ -18,7 +18,8 @@ use serde_json::{Value, json};
 use windlass_api::placement::PatchDetail;
 use windlass_api::registry::keys;
 use windlass_api::text::cut_counted;
-use windlass_render::differences::{FieldDiffs, redact};
+use windlass_render::differences::{FieldDiffs, hide_values, redact};
+use windlass_render::generated::GeneratedFields;
 use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_render::pointer;
 use windlass_status::kubefleet::is_reserved;
@@ -83,23 +84,27 @@ fn replace_atomic_maps(schema: Schema<'_>, merged: &mut Value, desired: &Value) 
     }
 }
 
-/// The differences between two [`comparable`] versions: at most [`LIMIT`], and without values of Secrets.
+/// The differences between two [`comparable`] versions: at most [`LIMIT`], and without secret or generated values.
 #[must_use]
 pub fn between(id: &ManifestId, hub: &Value, member: &Value) -> FieldDiffs {
-    let mut walk = FieldDiffer::new(id);
+    let mut walk = FieldDiffer::new(id, hub);
     walk.diff_value("", hub, member, false);
     walk.found
 }
 
 pub(super) struct FieldDiffer<'a> {
     id: &'a ManifestId,
+    generated: GeneratedFields,
     pub found: FieldDiffs,
 }
 
 impl<'a> FieldDiffer<'a> {
-    pub(super) fn new(id: &'a ManifestId) -> Self {
-        let found = FieldDiffs::default();
-        Self { id, found }
+    pub(super) fn new(id: &'a ManifestId, hub: &Value) -> Self {
+        Self {
+            id,
+            generated: GeneratedFields::of(hub).unwrap_or_default(),
+            found: FieldDiffs::default(),
+        }
     }
 
     fn diff_value(&mut self, path: &str, hub: &Value, member: &Value, is_amount: bool) {
@@ -140,6 +145,9 @@ impl<'a> FieldDiffer<'a> {
             value_in_member: shown(member),
         };
         redact(&self.id.group, &self.id.kind, &mut detail);
+        if self.generated.overlaps(path) {
+            hide_values(&mut detail);
+        }
         self.found.listed.push(detail);
     }
 }

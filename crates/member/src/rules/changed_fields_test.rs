@@ -75,6 +75,25 @@ fn values_of_secrets_are_redacted() {
 }
 
 #[test]
+fn generated_values_are_redacted_in_any_kind() {
+    let marks = json!({"annotations": {keys::GENERATED: r#"{"copies":["/env/1/value"]}"#}});
+    let hub = json!({"metadata": marks, "image": "a", "env": [{"name": "A"}, {"name": "B", "value": "password"}]});
+    #[rustfmt::skip]
+    let rows = [
+        (json!([{"name": "A"}, {"name": "C", "value": "x"}]), &["/env/1/name B C", "/env/1/value * *"][..]),
+        (json!([{"name": "A", "value": "password"}]), &["/env/0/value - *", "/env/1 * -"]),
+        (json!(null), &["/env * -"]),
+    ];
+    for (env, expected) in rows {
+        let member = json!({"metadata": marks, "image": "b", "env": env});
+        let found = lines(&full("Pod", hub.clone(), &member))
+            .join(", ")
+            .replace(REDACTED, "*");
+        assert_eq!(found, format!("{}, /image a b", expected.join(", ")));
+    }
+}
+
+#[test]
 fn truncated_lists_and_values_report_the_omitted_amount() {
     let found = full(
         "Pod",

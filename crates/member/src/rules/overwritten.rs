@@ -56,7 +56,7 @@ pub(crate) fn overwritten(
         theirs: theirs.as_ref(),
         is_amount: false,
     };
-    let mut differ = FieldDiffer::new(id);
+    let mut differ = FieldDiffer::new(id, hub);
     for Overwrite { path, change } in whole.overwrites(Schema::of(id), "") {
         differ.record_difference(&path, change.after, change.before);
     }
