@@ -58,10 +58,18 @@ pub fn may_set_secret_values(object: &Value) -> bool {
     !secret_patches(object).is_empty()
 }
 
+/// Whether an object is an override whose selectors name only Secrets, or their Namespaces.
+pub(crate) fn selects_only_secrets(object: &Value) -> bool {
+    is_override(object) && selectors_of(object).all(may_select_secret)
+}
+
+fn may_select_secret(selector: &Value) -> bool {
+    selector["kind"] == "Secret" || selector["kind"] == "Namespace"
+}
+
 /// The pointers to what an override writes into `data` and `stringData`, if it may select a Secret.
 pub(crate) fn secret_patches(object: &Value) -> Vec<String> {
-    let may_be_secret = |it: &Value| it["kind"] == "Secret" || it["kind"] == "Namespace";
-    if !is_override(object) || !selectors_of(object).any(may_be_secret) {
+    if !is_override(object) || !selectors_of(object).any(may_select_secret) {
         return Vec::new();
     }
     let rules = items(&object["spec"]["policy"]["overrideRules"]);

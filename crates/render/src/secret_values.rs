@@ -29,7 +29,7 @@ use windlass_api::registry::keys;
 use windlass_api::{ObjectKey, text};
 use windlass_status::digest::Digest;
 
-use crate::app_overrides::{is_override, secret_patches};
+use crate::app_overrides::{is_override, secret_patches, selects_only_secrets};
 use crate::envelope::is_envelope;
 use crate::fields::{app_of, is_secret, is_vouched};
 use crate::generated::GeneratedFields;
@@ -258,6 +258,19 @@ pub fn has_references(object: &Value) -> bool {
 pub fn first_with_references<'a>(objects: impl IntoIterator<Item = &'a Value>) -> Option<String> {
     let mut fields = objects.into_iter().flat_map(value_fields);
     let found = fields.find(|it| it.digest().is_some())?;
+    Some(ObjectId::of(found.object).to_string())
+}
+
+/// Names the first object in a selected one with a reference that we don't write. Anybody who reads a snapshot knows its
+/// references, so following this one could copy a value to where its author can read it.
+#[must_use]
+pub fn first_with_foreign_references(selected: &Manifest) -> Option<String> {
+    let is_ours = |field: &ValueField<'_>| match app_of(&selected.object) {
+        Some(_) => is_secret(field.object) || selects_only_secrets(field.object),
+        None => ValuesSecret::of_selected(selected).is_some(),
+    };
+    let mut fields = value_fields(&selected.object).into_iter();
+    let found = fields.find(|it| it.digest().is_some() && !is_ours(it))?;
     Some(ObjectId::of(found.object).to_string())
 }
 

@@ -91,20 +91,25 @@ impl Delivery {
             {
                 None
             }
-            Some(Ok(content)) => match self.apply_overrides(binding, &content).manifests {
-                Ok(rendered)
-                    if is_new_choice
-                        || running.is_some_and(|it| differs_only_in_hooks(&rendered, it)) =>
-                {
-                    required.get_or_insert_with(|| required_objects(&rendered));
-                    let rendered = self.add_last_own_values(binding, rendered).await?;
-                    LateHookChoice::of(&rendered, running.unwrap_or_default())
+            Some(Ok(content)) => {
+                let overridden = self.apply_overrides(binding, &content);
+                match overridden.manifests {
+                    Ok(rendered)
+                        if is_new_choice
+                            || running.is_some_and(|it| differs_only_in_hooks(&rendered, it)) =>
+                    {
+                        required.get_or_insert_with(|| required_objects(&rendered));
+                        let rendered = self
+                            .add_last_own_values(binding, &overridden.variant, rendered)
+                            .await?;
+                        LateHookChoice::of(&rendered, running.unwrap_or_default())
+                    }
+                    Err(Refusal::Override(why) | Refusal::Content(why)) if is_new_choice => {
+                        Some(LateHookChoice::Failed(why))
+                    }
+                    _ => None,
                 }
-                Err(Refusal::Override(why) | Refusal::Content(why)) if is_new_choice => {
-                    Some(LateHookChoice::Failed(why))
-                }
-                _ => None,
-            },
+            }
         };
         Ok(choice.map(|choice| LateHooks {
             required: required.unwrap_or_default(),

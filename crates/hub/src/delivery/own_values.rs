@@ -28,7 +28,7 @@ impl Delivery {
         variant: &[Arc<Manifest>],
         mut manifests: Arc<[Arc<Manifest>]>,
     ) -> Result<OwnValuesState, ApiError> {
-        if !has_generated_fields(&manifests) {
+        if !has_generated_fields(variant) {
             return Ok(OwnValuesState::Added(manifests));
         }
         for need in OwnValuesNeed::all_of(variant) {
@@ -36,25 +36,29 @@ impl Delivery {
             let Some(own) = renders.get(&need) else {
                 return Ok(self.request_own_render(&ObjectKey::of(binding), &need));
             };
-            match with_own_values(&manifests, variant, &need, own) {
-                Ok(adapted) => manifests = adapted.into(),
-                Err(why) => return Ok(OwnValuesState::Failed(why)),
+            let adapted = with_own_values(&manifests, variant, &need, own);
+            if let Some(field) = adapted.lacking {
+                return Ok(OwnValuesState::Failed(format!(
+                    "the chart generates no value in {field} for this cluster; set it in spec.values"
+                )));
             }
+            manifests = adapted.manifests.into();
         }
         Ok(OwnValuesState::Added(manifests))
     }
 
-    /// For a render that is in no version. The cluster gets no new values any more, so its last ones count.
+    /// For a render that is in no version. The cluster gets no new values any more, so its last ones count. A
+    /// value that it has never had is the hub's.
     pub(super) async fn add_last_own_values(
         &self,
         binding: &Binding,
+        variant: &[Arc<Manifest>],
         mut manifests: Arc<[Arc<Manifest>]>,
     ) -> Result<Arc<[Arc<Manifest>]>, ApiError> {
-        for need in OwnValuesNeed::all_of(&manifests) {
+        for need in OwnValuesNeed::all_of(variant) {
             let renders = self.own_renders(binding, &need.addon).await?;
-            if let Ok(adapted) = with_own_values(&manifests, &manifests, &need, renders.latest()) {
-                manifests = adapted.into();
-            }
+            let adapted = with_own_values(&manifests, variant, &need, renders.latest());
+            manifests = adapted.manifests.into();
         }
         Ok(manifests)
     }

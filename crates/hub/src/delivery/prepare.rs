@@ -43,7 +43,7 @@ pub(super) struct OverriddenContent {
     /// Whether an override snapshot that the binding refers to is missing.
     incomplete: bool,
     /// The manifests before overrides; none if the cluster has no variant.
-    variant: Arc<[Arc<Manifest>]>,
+    pub variant: Arc<[Arc<Manifest>]>,
     pub manifests: Result<Arc<[Arc<Manifest>]>, Refusal>,
 }
 
@@ -56,6 +56,21 @@ pub(super) fn with_checksums_if_due(
         Some(_) => with_checksums(manifests),
         None => manifests,
     }
+}
+
+/// Our agent would follow a reference that an override has written, to the value of any Secret in the same Work.
+fn refuse_references(
+    manifests: Arc<[Arc<Manifest>]>,
+    variant: &Arc<[Arc<Manifest>]>,
+) -> Result<Arc<[Arc<Manifest>]>, Refusal> {
+    if !Arc::ptr_eq(&manifests, variant)
+        && let Some(object) = first_with_references(manifests.iter().map(|it| &it.object))
+    {
+        return Err(Refusal::Override(format!(
+            "an override writes a reference to the value of a Secret into {object}; write the value itself"
+        )));
+    }
+    Ok(manifests)
 }
 
 impl Delivery {
@@ -169,7 +184,10 @@ impl Delivery {
         // The placement's actor updates the permission when it is this cluster's turn, and that triggers a reconcile.
         let waits = !overridden.incomplete && permission::must_wait(binding, overridden.effect);
         self.members.note_held(&ObjectKey::of(&**binding), waits);
-        if waits || overridden.manifests.is_err() {
+        let manifests = overridden
+            .manifests
+            .and_then(|it| refuse_references(it, &overridden.variant));
+        if waits || manifests.is_err() {
             self.pause_outdated_desired_state(binding, placement)
                 .await?;
         }
@@ -180,7 +198,7 @@ impl Delivery {
         }
         let effect = permission::granted(binding).unwrap_or(overridden.effect);
         let digest = desired_digest(binding, &content.hash, effect);
-        let manifests = match overridden.manifests {
+        let manifests = match manifests {
             Ok(manifests) => with_checksums_if_due(binding, manifests),
             Err(refusal) => {
                 let about = About::Refused(digest, &content);

@@ -27,7 +27,7 @@ use windlass_plan::selection::outcome::{Selection, hash_of};
 use windlass_plan::selection::{counts, listed, order};
 use windlass_plan::snapshots::Group;
 
-use super::values::awaits_values;
+use super::values::{awaits_values, refuse_foreign_references};
 use super::{Resources, SelectionCaller, to_select_error};
 
 /// The last result for each placement. It is safe to lose.
@@ -147,6 +147,7 @@ impl Resources {
         input: &Arc<Selection>,
         authors: Option<&AuthorCheckState>,
     ) -> Result<CompletedSelection, SelectError> {
+        refuse_foreign_references(&input.manifests)?;
         let (key, selectors) = (ObjectKey::of(placement), &placement.spec.resource_selectors);
         let is_incomplete = listed::lacks_listed_envelope(selectors, &input.manifests);
         let defaulted = self.inner.store.default_replica_workloads(&key);

@@ -10,9 +10,11 @@
 use std::sync::Arc;
 
 use windlass_cluster::ApiError;
+use windlass_plan::selection::error::SelectError;
 use windlass_render::manifest::Manifest;
 use windlass_render::secret_values::{
-    SecretValues, ValuesSecret, concealed, first_with_references, has_references,
+    SecretValues, ValuesSecret, concealed, first_with_foreign_references, first_with_references,
+    has_references,
 };
 
 use super::{Resources, SelectionCaller};
@@ -20,6 +22,19 @@ use crate::secret_values;
 
 pub(super) fn awaits_values(manifest: &Manifest) -> bool {
     ValuesSecret::of_selected(manifest).is_some() && has_references(&manifest.object)
+}
+
+pub(super) fn refuse_foreign_references(selected: &[Arc<Manifest>]) -> Result<(), SelectError> {
+    match selected
+        .iter()
+        .find_map(|it| first_with_foreign_references(it))
+    {
+        Some(object) => Err(SelectError::User(format!(
+            "{object} refers to the value of a Secret, which only Addons, an app's Secrets, and its overrides that \
+             select only Secrets may do; write the value itself, or split the override"
+        ))),
+        None => Ok(()),
+    }
 }
 
 impl Resources {

@@ -114,21 +114,30 @@ impl OwnRenders {
     }
 }
 
+/// A cluster's manifests with its own values.
+pub struct ManifestsWithOwnValues {
+    pub manifests: Vec<Arc<Manifest>>,
+    /// Describes the first field that still has the hub's value, because the cluster's render lacks it.
+    pub lacking: Option<String>,
+}
+
 /// Puts the values of a cluster's `own` render into its `manifests`. A field that an override has changed from the
 /// `variant` stays as it is.
-///
-/// # Errors
-/// The own render lacks a generated field.
+#[must_use]
 pub fn with_own_values(
     manifests: &[Arc<Manifest>],
     variant: &[Arc<Manifest>],
     need: &OwnValuesNeed,
     own: &[Value],
-) -> Result<Vec<Arc<Manifest>>, String> {
-    let (mut all, mut replacements) = (BTreeMap::new(), TextReplacements::default());
+) -> ManifestsWithOwnValues {
+    // An override may have removed the marks, and a tenant's makes an object count as not vouched.
+    let marked = variant
+        .iter()
+        .filter_map(|it| Some((&it.id, (it, marks_awaiting_values(it)?))));
+    let awaiting = BTreeMap::from_iter(marked.filter(|(_, (_, marks))| marks.addon == need.addon));
+    let (mut all, mut replacements) = (Vec::new(), TextReplacements::default());
     for (at, manifest) in manifests.iter().enumerate() {
-        let Some(generated) = marks_awaiting_values(manifest).filter(|it| it.addon == need.addon)
-        else {
+        let Some((rendered, generated)) = awaiting.get(&manifest.id) else {
             continue;
         };
         let own = own
@@ -136,49 +145,50 @@ pub fn with_own_values(
             .find(|it| ObjectId::of(it) == ObjectId::of(&manifest.object));
         let mut marked = ObjectWithGeneratedFields {
             object: manifest.object.clone(),
-            generated,
+            generated: generated.clone(),
             live: own.map(|it| LiveCounterpart {
                 object: it.clone(),
                 is_ours: true,
             }),
         };
-        let rendered = variant
-            .iter()
-            .find(|it| it.id == manifest.id)
-            .unwrap_or(manifest);
-        adopt_own_values(&mut marked, &rendered.object, &mut replacements)?;
-        all.insert(at, marked);
+        let missing = adopt_own_values(&mut marked, &rendered.object, &mut replacements);
+        all.push((at, marked, missing));
     }
-    let mut adapted = manifests.to_vec();
-    for (at, mut marked) in all {
-        for pointer in &marked.generated.copies {
+    let (mut adapted, mut lacking) = (manifests.to_vec(), None);
+    for (at, mut marked, missing) in all {
+        // A field that the cluster's render lacks may repeat one that it has, as in a hook that was skipped then.
+        for pointer in marked.generated.copies.iter().chain(&missing) {
             fields::edit_text(&mut marked.object, pointer, &|it| replacements.apply(it));
         }
+        let is_hubs = |it: &&String| marked.object.pointer(it) == manifests[at].object.pointer(it);
+        lacking = lacking.or_else(|| Some(marked.describe_field(missing.iter().find(is_hubs)?)));
+        marked.generated.write_to(&mut marked.object);
         adapted[at] = Arc::new(manifests[at].with_object(marked.object));
     }
-    Ok(adapted)
+    ManifestsWithOwnValues {
+        manifests: adapted,
+        lacking,
+    }
 }
 
+/// Returns the fields that the cluster's render lacks.
 fn adopt_own_values(
     marked: &mut ObjectWithGeneratedFields,
     rendered: &Value,
     replacements: &mut TextReplacements,
-) -> Result<(), String> {
-    let marks = marked.generated.clone();
+) -> Vec<String> {
+    let (marks, mut missing) = (marked.generated.clone(), Vec::new());
     for pointer in marks.value_fields() {
         let is_overridden = marked.object.pointer(pointer) != rendered.pointer(pointer);
         if !is_overridden
             && marked.adopt_live_value(pointer, replacements).is_none()
             && !marks.is_shared
         {
-            return Err(format!(
-                "the chart generates no value in {} for this cluster; set it in spec.values",
-                marked.describe_field(pointer)
-            ));
+            missing.push(pointer.clone());
         }
     }
     marked.adopt_own_marks();
-    Ok(())
+    missing
 }
 
 #[cfg(test)]

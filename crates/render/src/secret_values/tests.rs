@@ -135,6 +135,36 @@ fn only_the_envelopes_of_apps_and_addons_have_a_secret() {
     }
 }
 
+#[test]
+fn reference_is_foreign_where_we_do_not_write_one() {
+    let config = json!({"apiVersion": "v1", "kind": "ConfigMap", "metadata": {"name": "c"}, "data": {"a": MARK}});
+    let marked = annotated(config, GENERATED, r#"{"copies":["/data/a"]}"#);
+    let of_secret = patch("Secret", "/data/a", &json!(MARK));
+    let mut of_both = of_secret.clone();
+    of_both["spec"]["resourceSelectors"] = json!([{"kind": "Secret"}, {"kind": "ConfigMap"}]);
+    let holders = [
+        json!({"name": "by-hand", "namespace": "n"}),
+        json!({"name": "app", "namespace": "n", "labels": {keys::APP: "a"}}),
+        json!({"name": "addon", "namespace": "n", "annotations": {keys::ADDON_VOUCHED: ""}}),
+    ];
+    let is_foreign =
+        |it: &Value| first_with_foreign_references(&Manifest::of_snapshot(it.clone())).is_some();
+    for (object, expected) in [
+        (secret("stringData", MARK), [true, false, false]),
+        (of_secret, [true, false, false]),
+        (of_both, [true, true, false]),
+        (marked, [true, true, false]),
+    ] {
+        assert!(!is_foreign(&object) && is_foreign(&concealed(&object)));
+        let in_envelopes = holders.clone().map(|metadata| {
+            let mut holder = envelope(&concealed(&object));
+            holder["metadata"] = metadata;
+            is_foreign(&holder)
+        });
+        assert_eq!(in_envelopes, expected, "{object}");
+    }
+}
+
 proptest! {
     #[test]
     fn any_value_comes_back_and_base64_takes_no_extra_room(bytes: Vec<u8>, text: String) {

@@ -27,8 +27,9 @@ fn need(password: &str) -> OwnValuesNeed {
 
 fn delivered(overridden: Value, own: &[Value]) -> Result<Value, String> {
     let variant = version(render("of-the-hub", "hub"));
-    let all = with_own_values(&version(overridden), &variant, &need("of-the-hub"), own)?;
-    Ok(all[0].object.clone())
+    let all = with_own_values(&version(overridden), &variant, &need("of-the-hub"), own);
+    all.lacking
+        .map_or_else(|| Ok(all.manifests[0].object.clone()), Err)
 }
 
 #[test]
@@ -105,5 +106,28 @@ fn need_fits_a_render_with_the_same_fields_and_settings() {
         (vec![], false),
     ] {
         assert_eq!(need("of-the-hub").fits(&objects), fits);
+    }
+}
+
+#[test]
+fn override_does_not_turn_own_values_off() {
+    let (hubs, own) = (
+        render("of-the-hub", "hub"),
+        [render("of-the-cluster", "own")],
+    );
+    let mut unmarked = hubs.clone();
+    unmarked["metadata"]["annotations"] = json!({});
+    for object in [hubs.clone(), unmarked] {
+        let by_a_tenant = [Arc::new(Manifest::of_snapshot(object))];
+        let got = with_own_values(
+            &by_a_tenant,
+            &version(hubs.clone()),
+            &need("of-the-hub"),
+            &own,
+        );
+        assert_eq!(
+            Ok(&got.manifests[0].object),
+            delivered(hubs.clone(), &own).as_ref()
+        );
     }
 }
