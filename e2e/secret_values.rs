@@ -182,7 +182,18 @@ fn read_as_team(app: App<'_>) -> String {
             "*** (after)",
         ],
     );
-    objects + &views
+    objects + &views + &compare_as_team(app)
+}
+
+/// Without overrides, only the values keep the team from comparing an app with the clusters.
+fn compare_as_team(app: App<'_>) -> String {
+    app.write(&[&secret("compared", 1)]);
+    as_team(app, "windlass place plain -n blue -f blue.yaml").unwrap();
+    let diff = "windlass diff plain -n blue --member-kubeconfig '{cluster}.kubeconfig'";
+    let shown = as_team(app, diff).unwrap_or_else(|it| it);
+    has_all(&shown, &["you may not get their Secret"]);
+    assert!(!shown.contains("@@"), "{shown}");
+    shown
 }
 
 /// The value as text, and as base64 at each of the three offsets.
@@ -239,7 +250,7 @@ fn values_are_only_in_secrets_through_a_change_a_rollback_and_a_removal(bed: &Be
     for name in apps
         .map(|it| it.1)
         .into_iter()
-        .chain(["blue/others", "addon/chart"])
+        .chain(["blue/others", "blue/plain", "addon/chart"])
     {
         shown += &chart.run(&format!("windlass remove {name} --yes")).unwrap();
     }

@@ -19,6 +19,8 @@ pub(crate) fn tests() -> Vec<Group> {
         generated::value_that_only_an_install_generates_stays,
         generated::value_that_the_chart_does_not_keep_differs_per_cluster_and_per_render,
         generated::setting_beside_a_password_can_change,
+        generated::overridden_objects_get_each_clusters_password,
+        generated::status_hides_a_copy_of_a_password,
         generated::password_stays_with_the_data_when_a_tool_deletes_the_addon,
         generated::rotation_replaces_a_value_once,
         generated::hub_that_has_lost_everything_keeps_the_clusters_values,
@@ -43,6 +45,8 @@ pub(crate) fn tests() -> Vec<Group> {
     let large = scenarios! { Bed::up_large; variants::helm_runs_per_variant_and_not_per_cluster, };
     let once = scenarios! { || Bed::with_charts("addon-charts-once", |_| generated::charts());
         generated::chart_is_rendered_for_a_cluster_only_once,
+        generated::clusters_keep_their_values_through_a_restore_of_the_hub,
+        generated::clusters_keep_their_values_if_the_hub_loses_its_copies,
     };
     let kubefleet = scenarios! { Bed::up_in_kubefleets_form;
         installs::addon_waits_for_the_first_status_of_a_custom_resource,

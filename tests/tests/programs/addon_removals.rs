@@ -33,6 +33,13 @@ spec:
       restartPolicy: Never
       containers: [{name: c, image: "app:{{ .Values.tag | default .Chart.Version }}"}]
 "#;
+const LOGIN: &str = r#"
+{{- $old := (lookup "v1" "Secret" .Release.Namespace "db").data | default dict }}
+{{- $password := $old.password | default (randAlphaNum 16 | b64enc) }}
+{apiVersion: v1, kind: Secret, metadata: {name: db}, data: {password: {{ $password }}}}
+---
+{apiVersion: v1, kind: Secret, metadata: {name: login, annotations: {helm.sh/hook: pre-delete}}, data: {password: {{ $password }}}}
+"#;
 const ADVICE: &str = "The chart's pre-delete hook Job/uninstall is skipped; to run it, and let it delete data, set \
                       spec.hooks: RunWithDelete on the Addon";
 
@@ -43,6 +50,7 @@ pub(crate) fn tests() -> Vec<Group> {
         removal_ends_without_the_hook_once_the_resources_are_deleted,
         hook_runs_although_its_version_has_not_reached_the_clusters,
         late_hook_has_each_clusters_values,
+        late_hook_has_each_clusters_generated_password,
         removal_waits_for_a_hook_that_can_not_be_rendered,
         late_hook_does_not_run_against_the_workloads_of_others,
         hook_of_a_chart_version_that_waits_at_a_gate_does_not_run,
@@ -63,6 +71,9 @@ fn up() -> Bed {
         vec![
             chart("0.9.0"),
             chart("1.0.0").file("templates/uninstall.yaml", UNINSTALL),
+            chart("1.1.0")
+                .file("templates/uninstall.yaml", UNINSTALL)
+                .file("templates/login.yaml", LOGIN),
         ]
     })
 }
@@ -279,6 +290,22 @@ fn late_hook_has_each_clusters_values(bed: &Bed) {
         "annotate addon varied windlass.dev/skip-delete-hooks=true",
     );
     storage.delete_volumes();
+    storage.is_removed();
+}
+
+fn late_hook_has_each_clusters_generated_password(bed: &Bed) {
+    let storage = Storage::new(bed, "password");
+    storage.addon.install("1.1.0", &json!({}));
+    storage.create_volumes();
+    let passwords = |secret| storage.addon.on_members(secret, "{.data.password}");
+    let own = passwords("secret db");
+    assert_ne!(own[0], own[1]);
+    storage.delete_until_it_waits();
+    storage.set(&json!({"hooks": "RunWithDelete"}));
+    storage.hook_starts(["app:1.1.0"; 2]);
+    assert_eq!(passwords("secret login"), own);
+    storage.delete_volumes();
+    storage.finish_hook();
     storage.is_removed();
 }
 

@@ -198,7 +198,7 @@ fn has(fleet: &Fleet, name: &str, wanted: &str) -> bool {
 }
 
 /// The status of the condition `VersionKept` on each binding of a placement.
-fn kept(fleet: &Fleet, name: &str) -> String {
+pub(crate) fn kept(fleet: &Fleet, name: &str) -> String {
     let of_it = format!("crb -l kubernetes-fleet.io/parent-CRP={name}");
     let path = "{.items[*].status.conditions[?(@.type==\"VersionKept\")].status}";
     fleet.get("hub", &of_it, path)

@@ -3,6 +3,7 @@
 use serde_json::{Value, json};
 use windlass_plan::selection::listed::digest;
 use windlass_render::fields::{decode_base64_text, encode_base64};
+use windlass_tests::agents::Agents;
 use windlass_tests::place::{App, NAMESPACE, config_map, has_all};
 use windlass_tests::programs::documents;
 use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
@@ -21,13 +22,22 @@ pub(crate) fn tests() -> Vec<Group> {
         copies_go_with_their_versions,
         envelope_with_values_stays_and_makes_no_new_version,
         other_placements_skip_an_apps_values,
+        reference_that_a_user_writes_is_not_followed,
+        recover_compares_values_and_never_references,
     };
-    vec![list.build()]
+    let replaced = scenarios! { || fleet_named("secret-values-kubefleet");
+        kubefleets_agent_gets_values_when_it_replaces_ours,
+    };
+    vec![list.build(), replaced.build()]
+}
+
+fn set_up() -> Fleet {
+    fleet_named("secret-values")
 }
 
 /// One member in push mode, and one with our agent.
-fn set_up() -> Fleet {
-    let mut fleet = fleets::with_crds("secret-values", 2);
+fn fleet_named(name: &str) -> Fleet {
+    let mut fleet = fleets::with_crds(name, 2);
     fleet.start_hub_with(&["--leader-elect=false"]);
     fleet.join(MEMBERS[0]);
     fleet.join_pull(MEMBERS[1], &[]);
@@ -250,4 +260,77 @@ fn other_placements_skip_an_apps_values(fleet: &Fleet) {
     let names = |cluster| app.on(cluster, "secrets", "{.items[*].metadata.name}");
     assert!(names("hub").starts_with("windlass-app-inner-part0-"));
     assert_eq!(MEMBERS.map(names), ["db"; 2]);
+}
+
+fn reference_that_a_user_writes_is_not_followed(fleet: &Fleet) {
+    let app = App::new(fleet, "copied");
+    let own =
+        "{apiVersion: v1, kind: Secret, metadata: {name: own, namespace: $NS}, stringData: {a: b}}";
+    app.select(&[&secret("one"), own]);
+    app.wait();
+    let path = r#"{.spec.selectedResources[?(@.metadata.name=="db")].data.password}"#;
+    let reference = fleet.get("hub", "clusterresourcesnapshot copied-0-snapshot", path);
+    has_all(&reference, &["secret-value:"]);
+    let annotations = || MEMBERS.map(|it| app.on(it, "secret own", "{.metadata.annotations.copy}"));
+
+    app.kubectl("hub", &format!("annotate secret own copy={reference}"));
+    app.says("Secret copied/own refers to the value of a Secret");
+    app.kubectl("hub", "annotate secret own copy-");
+    app.wait();
+    assert_eq!(app.index(), "0");
+
+    let patch = format!("{{apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: ResourceOverride, metadata: {{name: copy, namespace: $NS}},
+        spec: {{resourceSelectors: [{{group: '', version: v1, kind: Secret, name: own}}], policy: {{overrideRules: [
+        {{clusterSelector: {{clusterSelectorTerms: []}}, jsonPatchOverrides: [
+        {{op: add, path: /metadata/annotations, value: {{copy: '{reference}'}}}}]}}]}}}}}}");
+    fleet.apply("hub", &app.text(&[&patch]));
+    app.says("an override writes a reference to the value of a Secret into Secret copied/own");
+    assert_eq!(annotations(), ["", ""]);
+}
+
+fn recover_compares_values_and_never_references(fleet: &mut Fleet) {
+    for (colour, action) in [("red", "backup"), ("blue", "restore")] {
+        App::new(fleet, "restored").place(&[&secret("one"), &config_map("paint", colour)], "");
+        fleet.kill_hub();
+        fleet.control(action, "hub");
+        restart_hub(fleet);
+    }
+    let app = App::new(fleet, "restored");
+    eventually("both clusters keep their version", || {
+        crate::recover::kept(fleet, app.name) == "True True"
+    });
+    let recover = |flags: &str| {
+        app.run(&format!(
+            "windlass recover $NS --member-kubeconfig '{{cluster}}.kubeconfig' {flags}"
+        ))
+    };
+    let changes = recover("").unwrap();
+    has_all(
+        &changes,
+        &["member-1, member-2:", "ConfigMap restored/paint"],
+    );
+    assert!(!changes.contains("restored/db"), "{changes}");
+
+    let copies = format!(
+        "{},kubernetes-fleet.io/parent-CRP=restored",
+        values_for("snapshot")
+    );
+    fleet.kubectl("hub", &format!("delete {copies}"));
+    let missing = ["the values of Secret restored/db are missing"];
+    has_all(&recover("").unwrap_or_else(|it| it), &missing);
+    assert_eq!(passwords(app), ["one"; 2]);
+}
+
+/// The manual's way leads through push mode, because without it that agent recreates objects of any kind.
+fn kubefleets_agent_gets_values_when_it_replaces_ours(fleet: &Fleet) {
+    let app = App::new(fleet, "replaced");
+    app.place(&[&secret("marked")], "");
+    fleet.kill_agent(MEMBERS[1]);
+    let _agent = Agents::on_member(fleet, MEMBERS[1]);
+    eventually("the Works have the value", || {
+        let objects = fleet.objects_in_works();
+        objects.contains("marked") && !objects.contains("secret-value:")
+    });
+    app.wait();
+    assert_eq!(passwords(app), ["marked"; 2]);
 }

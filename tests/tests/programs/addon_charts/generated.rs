@@ -3,6 +3,7 @@
 use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
+use windlass_api::registry::keys::VALUES_SECRET_TYPE;
 use windlass_render::fields::decode_base64_text;
 use windlass_tests::charts::Chart;
 use windlass_tests::eventually;
@@ -166,6 +167,57 @@ pub(super) fn chart_is_rendered_for_a_cluster_only_once(bed: &mut Bed) {
     assert!(!diff.contains("@@"), "{diff}");
 }
 
+pub(super) fn clusters_keep_their_values_through_a_restore_of_the_hub(bed: &mut Bed) {
+    let [first, _] = [("1.0.0", "backup"), ("2.0.0", "restore")].map(|(version, action)| {
+        let addon = bed.addon("restored", "db");
+        addon.install(version, &json!({}));
+        let own = passwords(addon);
+        bed.fleet.kill_hub();
+        bed.fleet.control(action, "hub");
+        bed.restart_hub();
+        own
+    });
+    let addon = bed.addon("restored", "db");
+    let recover = "windlass recover addon/restored --member-kubeconfig '{cluster}.kubeconfig'";
+    eventually("both clusters keep their version", || {
+        run(&bed.fleet, recover).contains("member-1, member-2:")
+    });
+    let changes = run(&bed.fleet, recover);
+    assert!(
+        changes.contains("Deployment restored/restored"),
+        "{changes}"
+    );
+    assert!(
+        !changes.contains("Secret") && !changes.contains("ConfigMap"),
+        "{changes}"
+    );
+    drop(run(&bed.fleet, &format!("{recover} --accept hub")));
+    runs(addon, "1.0.0");
+    assert_eq!(passwords(addon), first);
+}
+
+pub(super) fn clusters_keep_their_values_if_the_hub_loses_its_copies(bed: &mut Bed) {
+    let addon = bed.addon("copies", "db");
+    addon.install("1.0.0", &json!({}));
+    let first = passwords(addon);
+    let copies = "secrets -n windlass-secrets -l windlass.dev/values-for=cluster,addons.windlass.dev/addon=copies";
+    let owners = bed.fleet.get(
+        "hub",
+        copies,
+        "{.items[*].type}{.items[*].metadata.ownerReferences}",
+    );
+    assert_eq!(
+        owners,
+        [VALUES_SECRET_TYPE; 2].join(" "),
+        "a restore gives an owner another UID"
+    );
+    bed.fleet.kubectl("hub", &format!("delete {copies}"));
+    bed.restart_hub();
+    let addon = bed.addon("copies", "db");
+    addon.install("2.0.0", &json!({}));
+    assert_eq!(passwords(addon), first);
+}
+
 pub(super) fn new_value_restarts_its_reader_and_a_kept_password_does_not(bed: &Bed) {
     preinstall(bed, "restarts", "db", &json!({"password": OWN}));
     let addon = bed.addon("restarts", "reader");
@@ -259,6 +311,42 @@ pub(super) fn setting_beside_a_password_can_change(bed: &Bed) {
     });
     assert!(first[0].ends_with("@one"));
     assert_eq!(first.map(|it| it.replace("@one", "@two")), second);
+}
+
+pub(super) fn overridden_objects_get_each_clusters_password(bed: &Bed) {
+    let labels = "{apiVersion: v1, kind: Namespace, metadata: {name: patched}}\n---
+{apiVersion: placement.kubernetes-fleet.io/v1beta1, kind: ResourceOverride, metadata: {name: team, namespace: patched},
+ spec: {resourceSelectors: [{group: '', version: v1, kind: Secret, name: db}, {group: '', version: v1, kind: ConfigMap, name: client}],
+ policy: {overrideRules: [{clusterSelector: {clusterSelectorTerms: []},
+ jsonPatchOverrides: [{op: add, path: /metadata/labels, value: {team: blue}}]}]}}}";
+    bed.fleet.apply("hub", labels);
+    let addon = bed.addon("patched", "db");
+    addon.install("1.0.0", &json!({}));
+    addon.members_get("secret db", "{.metadata.labels.team}", ["blue"; 2]);
+    let own = passwords(addon);
+    assert_ne!(own[0], own[1]);
+    let urls = own.map(|it| format!("db://app:{}@db", decode_base64_text(&it).unwrap()));
+    assert_eq!(addon.on_members("configmap client", "{.data.url}"), urls);
+}
+
+pub(super) fn status_hides_a_copy_of_a_password(bed: &Bed) {
+    let addon = bed.addon("drifted", "db");
+    let strategy = json!({"applyStrategy": {"whenToApply": "IfNotDrifted"}});
+    addon.install(
+        "1.0.0",
+        &json!({"placement": {"inline": {"strategy": strategy}}}),
+    );
+    let own = passwords(addon).map(|it| decode_base64_text(&it).unwrap());
+    for member in MEMBERS {
+        let edit = r#"patch configmap client -n drifted --type=merge -p {"data":{"url":"edited"}}"#;
+        bed.fleet.kubectl(member, edit);
+    }
+    let status = || bed.fleet.get("hub", "crp addon-drifted", "{.status}");
+    eventually("both clusters report the drift", || {
+        status().matches(r#""path":"/data/url""#).count() == 2
+    });
+    let stored = bed.fleet.kubectl("hub", "get crp,crb,works -A -o json");
+    assert!(own.iter().all(|it| !stored.contains(it)), "{}", status());
 }
 
 pub(super) fn rotation_replaces_a_value_once(bed: &Bed) {
