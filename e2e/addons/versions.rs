@@ -3,7 +3,7 @@
 use windlass_tests::charts::Chart;
 use windlass_tests::eventually;
 
-use super::bed::{Bed, addon};
+use super::bed::{Bed, MEMBERS, addon};
 
 const CONFIG: &str = "
 apiVersion: v1
@@ -116,13 +116,11 @@ fn manual_policy_upgrades_only_on_request(bed: &Bed) {
 pub(super) fn chart_with_random_values_causes_no_spurious_rollout(bed: &mut Bed) {
     bed.apply(&addon("random", "random", "1.0.0", ""));
     bed.ready("random");
-    let key = |bed: &Bed| bed.everywhere("secret random -n random", "{.data.key}");
+    let key =
+        |bed: &Bed| MEMBERS.map(|it| bed.fleet.get(it, "secret random -n random", "{.data.key}"));
     let first = key(bed);
-    assert_eq!(
-        first.as_ref().map(String::len),
-        Some(24),
-        "the same on all members"
-    );
+    assert_eq!(first.each_ref().map(String::len), [24; 2]);
+    assert_ne!(first[0], first[1]);
     assert_eq!(bed.status("random", "notReproducible"), "true");
     let told = bed.condition("random", "Rendered", "message");
     assert!(told.contains("random values or dates"), "{told}");
@@ -151,7 +149,9 @@ pub(super) fn chart_with_random_values_causes_no_spurious_rollout(bed: &mut Bed)
         "  values: {value: new}",
     ));
     eventually("new values make a new one", || {
-        key(bed).is_some_and(|now| Some(now) != first)
+        key(bed)
+            .iter()
+            .all(|now| now.len() == 24 && !first.contains(now))
     });
     bed.ready("random");
     bed.fleet.kubectl("hub", "delete addon random --wait=false");
