@@ -23,9 +23,15 @@ pub(super) const CASES: &[Case] = cases![
     members_tool_spares_objects_after_a_takeover,
     rollback_undoes_a_whole_commit,
     plan_lists_only_changed_objects,
+    secret_changes_and_returns_after_it_is_pruned,
 ];
 
 const CLAIM: &str = "PersistentVolumeClaim";
+pub(super) const SECRET: &str =
+    "{apiVersion: v1, kind: Secret, metadata: {name: db, namespace: $NS}, stringData: {key: one}}";
+/// `one` and `two` in base64.
+const ONE: &str = "b25l";
+pub(super) const TWO: &str = "dHdv";
 pub(super) const IMAGE: &str = "{.spec.template.spec.containers[0].image}";
 
 pub(super) fn rename_keeps_claims(row: &mut Row) {
@@ -56,6 +62,23 @@ fn rename(row: &mut Row) {
     row.wait_until_gone("hub", "crp $NS");
     row.wait_until_ready();
     assert_eq!(row.versions_made(), 1);
+}
+
+fn secret_changes_and_returns_after_it_is_pruned(row: &mut Row) {
+    let keys = |row: &Row| MEMBERS.map(|it| row.field(it, "secret db", "{.data.key}"));
+    row.files.objects.insert("Secret", SECRET.to_owned());
+    row.deploy();
+    assert_eq!(keys(row), [ONE; 2]);
+    row.files.replace("Secret", "one", "two");
+    row.roll_out();
+    assert_eq!(keys(row), [TWO; 2]);
+    assert_eq!(row.versions_made(), 1);
+    row.files.objects.remove("Secret");
+    row.roll_out();
+    row.until("the members lose the Secret", || keys(row) == [""; 2]);
+    row.wait_until_ready();
+    row.run("windlass rollback $NS --wait");
+    assert_eq!(keys(row), [TWO; 2]);
 }
 
 fn protect(placement: &mut serde_json::Value) {

@@ -9,7 +9,7 @@ use windlass_tests::programs::documents;
 use windlass_tests::root;
 
 use super::argo_cd::ArgoCd;
-use super::cases::IMAGE;
+use super::cases::{IMAGE, SECRET, TWO};
 use super::row::{MEMBERS, Row};
 
 pub(super) type Example = (&'static str, fn(&mut Guide<'_>));
@@ -177,6 +177,7 @@ fn follows_each_commit(guide: &mut Guide<'_>) {
             .apply(member, &guide.row.app.text(&[class]));
     }
     guide.create_folder();
+    guide.write("secret.yaml", SECRET);
     // The API server adds defaults to the items of this list.
     guide.run("echo '  policy: {tolerations: [{key: edge, value: a}]}' >>$NS/placement.yaml");
     let revision = guide.commit();
@@ -188,6 +189,7 @@ fn follows_each_commit(guide: &mut Guide<'_>) {
     guide.run(
         "windlass pause $NS; sed -i s/1.28/1.29/ $NS/web.yaml; sed -i s/1Gi/2Gi/ $NS/claim.yaml",
     );
+    guide.run("sed -i s/one/two/ $NS/secret.yaml");
     let revision = guide.commit();
     guide.wait_for(guide.row.app.name, &revision, "Degraded");
     assert_eq!(guide.web(IMAGE), ["nginx:1.28"; 2]);
@@ -200,6 +202,8 @@ fn follows_each_commit(guide: &mut Guide<'_>) {
             .field(it, "pvc data", "{.spec.resources.requests.storage}")
     };
     assert_eq!(MEMBERS.map(size), ["2Gi"; 2]);
+    let key = |it| guide.row.field(it, "secret db", "{.data.key}");
+    assert_eq!(MEMBERS.map(key), [TWO; 2]);
 
     guide.run("echo Docs >README");
     let same_content = guide.commit();
