@@ -210,12 +210,14 @@ fn agent_has_minimal_rights_in_only_its_own_namespace(fleet: &Fleet) {
             "internalmemberclusters.cluster.kubernetes-fleet.io/status",
         ),
         ("create", "events"),
+        ("get", "secrets"),
     ] {
         assert!(may(verb, what, own), "{verb} {what}");
         assert!(!may(verb, what, "fleet-member-agent-08"), "{verb} {what}");
     }
     for (verb, what) in [
-        ("get", "secrets"),
+        ("list", "secrets"),
+        ("create", "secrets"),
         ("delete", "works.placement.kubernetes-fleet.io"),
         ("create", "resourceplacements.placement.kubernetes-fleet.io"),
         ("get", "memberclusters.cluster.kubernetes-fleet.io"),
