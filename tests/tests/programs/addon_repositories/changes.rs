@@ -227,6 +227,9 @@ pub(super) fn deleted_addon_chart_is_restored_despite_failed_status_writes(bed: 
         bed.asked("/wished") > asked
     });
     bed.web.reply("/wished/index.yaml", index(&["a"]));
+    // If the hub could record a 404 that is still on its way, it would rightly wait for an hour.
+    let asked = bed.asked("/wished");
+    eventually("the hub tries again", || bed.asked("/wished") > asked);
     may(bed, "addonrepositories/status", &["update"]);
     eventually("it is back", || bed.offers("wished") == ["a: 1.0.0"]);
     bed.stands("wished", HEALTHY, Status::Current);
