@@ -261,8 +261,8 @@ pub fn first_with_references<'a>(objects: impl IntoIterator<Item = &'a Value>) -
     Some(ObjectId::of(found.object).to_string())
 }
 
-/// Names the first object in a selected one with a reference that we don't write. Anybody who reads a snapshot knows its
-/// references, so following this one could copy a value to where its author can read it.
+/// Names the first object, also in an envelope, that has a reference where Windlass never writes one. Anybody who can read
+/// a snapshot knows its references, so a user could otherwise copy a value into an object that they may read.
 #[must_use]
 pub fn first_with_foreign_references(selected: &Manifest) -> Option<String> {
     let is_ours = |field: &ValueField<'_>| match app_of(&selected.object) {

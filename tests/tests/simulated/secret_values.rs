@@ -321,7 +321,7 @@ fn recover_compares_values_and_never_references(fleet: &mut Fleet) {
     assert_eq!(passwords(app), ["one"; 2]);
 }
 
-/// The manual's way leads through push mode, because without it that agent recreates objects of any kind.
+/// The manual says to change to push mode first. In a direct change, the stand-in recreates all objects, so UIDs change.
 fn kubefleets_agent_gets_values_when_it_replaces_ours(fleet: &Fleet) {
     let app = App::new(fleet, "replaced");
     app.place(&[&secret("marked")], "");

@@ -47,8 +47,8 @@ impl Delivery {
         Ok(OwnValuesState::Added(manifests))
     }
 
-    /// For a render that is in no version. The cluster gets no new values any more, so its last ones count. A
-    /// value that it has never had is the hub's.
+    /// For a render that is in no version. The cluster gets no new values any more, so its last ones count. If
+    /// the cluster has never had a value for a field, it gets the one from the hub's render.
     pub(super) async fn add_last_own_values(
         &self,
         binding: &Binding,

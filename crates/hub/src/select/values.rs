@@ -30,8 +30,8 @@ pub(super) fn refuse_foreign_references(selected: &[Arc<Manifest>]) -> Result<()
         .find_map(|it| first_with_foreign_references(it))
     {
         Some(object) => Err(SelectError::User(format!(
-            "{object} refers to the value of a Secret, which only Addons, an app's Secrets, and its overrides that \
-             select only Secrets may do; write the value itself, or split the override"
+            "{object} refers to the value of a Secret, which is not allowed there; write the value itself. If it \
+             is an override that selects Secrets and other kinds, write one override for each kind"
         ))),
         None => Ok(()),
     }

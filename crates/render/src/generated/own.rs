@@ -130,7 +130,7 @@ pub fn with_own_values(
     need: &OwnValuesNeed,
     own: &[Value],
 ) -> ManifestsWithOwnValues {
-    // An override may have removed the marks, and a tenant's makes an object count as not vouched.
+    // The marks come from the variant, because an override can remove them, or clear `Manifest::vouched`.
     let marked = variant
         .iter()
         .filter_map(|it| Some((&it.id, (it, marks_awaiting_values(it)?))));
