@@ -46,8 +46,12 @@ mod serve;
 mod simulated;
 mod terminal;
 #[cfg(test)]
-#[path = "../../views/src/testing/mod.rs"]
-mod testing;
+#[path = "../../views/src"]
+mod views_crate {
+    pub(crate) mod testing;
+}
+#[cfg(test)]
+use views_crate::testing;
 #[cfg(test)]
 mod tests;
 

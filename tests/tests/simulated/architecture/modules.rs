@@ -62,9 +62,7 @@ pub(super) fn is_test(file: &Path) -> bool {
 fn module_of(file: &Path) -> Module {
     let file = file.with_extension("");
     let parts = file.iter().map(|part| part.to_string_lossy().into_owned());
-    parts
-        .filter(|part| part != "mod" && part != "lib")
-        .collect()
+    parts.filter(|part| part != "lib").collect()
 }
 
 /// Splits source text into words, `::` and punctuation. Skips comments, string literals and test-only code.
@@ -306,7 +304,7 @@ pub(super) fn cycles_through_reexports_and_submodules_are_found() {
         (
             "below",
             &[
-                ("a/mod.rs", ""),
+                ("a.rs", ""),
                 ("a/x.rs", "use crate::b;"),
                 ("b.rs", "use crate::a::x::X;"),
             ],

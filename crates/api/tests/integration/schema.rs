@@ -120,8 +120,8 @@ fn crd_fields_match_schema_txt_exactly() {
 #[test]
 fn every_extension_is_documented_and_optional() {
     let document = concat!(
-        include_str!("../../../../../docs/reference/extensions.md"),
-        include_str!("../../../../../docs/reference/records.md")
+        include_str!("../../../../docs/reference/extensions.md"),
+        include_str!("../../../../docs/reference/records.md")
     );
     let mut count = 0;
     for (section, rows) in tables() {

@@ -28,14 +28,14 @@ use windlass_addons::source::SecretData;
 use windlass_api::addon::RepositorySpec;
 use windlass_cluster::clock;
 
-pub(crate) const CA: &str = include_str!("../../pki/ca.crt");
+pub(crate) const CA: &str = include_str!("../pki/ca.crt");
 pub(crate) const SERVER: (&str, &str) = (
-    include_str!("../../pki/server.crt"),
-    include_str!("../../pki/server.key"),
+    include_str!("../pki/server.crt"),
+    include_str!("../pki/server.key"),
 );
 pub(crate) const CLIENT: (&str, &str) = (
-    include_str!("../../pki/client.crt"),
-    include_str!("../../pki/client.key"),
+    include_str!("../pki/client.crt"),
+    include_str!("../pki/client.key"),
 );
 
 pub(crate) const INDEX: &str = "apiVersion: v1\nentries:\n  app:\n  - name: app\n    version: 1.2.3\n    urls: [app-1.2.3.tgz]\n";
