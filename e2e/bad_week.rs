@@ -8,7 +8,6 @@ mod bed;
 mod changes;
 mod client;
 mod judge;
-mod judge_tests;
 mod manifests;
 mod outages;
 mod report;
@@ -23,8 +22,8 @@ use self::outages::Residents;
 
 pub(crate) fn tests() -> Vec<Group> {
     let list = scenarios! {
-        judge_tests::judge_finds_each_violation_and_no_other,
-        judge_tests::judge_counts_short_outages_in_its_figures,
+        judge::tests::judge_finds_each_violation_and_no_other,
+        judge::tests::judge_counts_short_outages_in_its_figures,
         apps_keep_answering,
     };
     vec![list.build()]

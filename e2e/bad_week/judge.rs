@@ -1,5 +1,7 @@
 //! Judges an event by what the client has recorded, and by nothing else.
 
+pub(super) mod tests;
+
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 

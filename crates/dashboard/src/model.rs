@@ -12,10 +12,11 @@ pub(crate) mod grid;
 pub(crate) mod news;
 pub(crate) mod notice;
 pub(crate) mod object;
-#[cfg(test)]
-mod placement_test;
 pub(crate) mod run;
 pub(crate) mod scheduling;
 #[cfg(test)]
 pub(crate) mod testing;
 pub(crate) mod versions;
+
+#[cfg(test)]
+mod tests;

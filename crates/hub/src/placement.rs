@@ -15,8 +15,6 @@ pub(crate) mod deletion;
 pub(crate) mod evictions;
 
 mod gates;
-#[cfg(test)]
-mod held_test;
 mod missing;
 mod moves;
 mod name_times;
@@ -37,3 +35,6 @@ mod syncs;
 pub(crate) mod unreachable;
 mod write;
 pub(crate) mod write_failures;
+
+#[cfg(test)]
+mod tests;

@@ -599,5 +599,4 @@ fn enqueue_parents<K: Resource>(queue: &Queue<ObjectKey>, change: &Change<K>) {
 }
 
 #[cfg(test)]
-#[path = "triggers_test.rs"]
 mod tests;

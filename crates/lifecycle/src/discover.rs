@@ -18,8 +18,6 @@ mod cloud;
 mod cluster_api;
 mod cluster_profile;
 mod decide;
-#[cfg(test)]
-mod decide_test;
 mod hub;
 mod inventory;
 mod name;

@@ -249,5 +249,4 @@ fn id_of(kind: Kind, runtime: &ObjectKey) -> ManifestId {
 }
 
 #[cfg(test)]
-#[path = "controller_test.rs"]
 mod tests;

@@ -20,6 +20,7 @@ pub mod replicas;
 pub mod report;
 pub mod running;
 pub(crate) mod serving;
-#[cfg(test)]
-mod state_test;
 pub mod workloads;
+
+#[cfg(test)]
+mod tests;

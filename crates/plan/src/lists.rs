@@ -196,5 +196,4 @@ fn truncate_difference(difference: &mut PatchDetail) {
 }
 
 #[cfg(test)]
-#[path = "lists_test.rs"]
 mod tests;

@@ -3,8 +3,6 @@
 mod admitted;
 pub mod app_secrets;
 pub mod authored;
-#[cfg(test)]
-mod authored_test;
 pub mod authors;
 pub mod chosen;
 pub mod counts;
@@ -13,8 +11,6 @@ pub(crate) mod enveloped;
 pub mod error;
 pub mod forms;
 pub mod held;
-#[cfg(test)]
-mod held_test;
 pub mod interest;
 pub mod left_out;
 pub mod listed;

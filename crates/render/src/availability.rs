@@ -29,10 +29,6 @@
 //! [`crate::cause`] finds the reasons that are only in Pods and events.
 
 mod gateway;
-#[cfg(test)]
-mod job_tests;
-#[cfg(test)]
-mod own_cause_tests;
 
 use jiff::Timestamp;
 use kube_core::{DynamicObject, ResourceExt};
@@ -513,5 +509,4 @@ fn job_availability(live: &DynamicObject) -> Availability {
 }
 
 #[cfg(test)]
-#[path = "availability_test.rs"]
 mod tests;

@@ -296,5 +296,4 @@ fn set_in_template(workload: &mut Value, key: &str, text: Option<&str>) {
 }
 
 #[cfg(test)]
-#[path = "config_test.rs"]
 mod tests;

@@ -430,5 +430,4 @@ pub(crate) fn keeps_hook<'a>(annotation: impl Fn(&str) -> Option<&'a str>) -> bo
 }
 
 #[cfg(test)]
-#[path = "deletion_test.rs"]
 mod tests;

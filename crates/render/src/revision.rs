@@ -419,5 +419,4 @@ pub struct Kept {
 }
 
 #[cfg(test)]
-#[path = "revision_test.rs"]
 mod tests;

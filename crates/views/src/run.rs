@@ -60,6 +60,4 @@ pub fn may_have_checks(run: &UpdateRun, placement: Option<&Placement>) -> bool {
 }
 
 #[cfg(test)]
-mod check_tests;
-#[cfg(test)]
 mod tests;

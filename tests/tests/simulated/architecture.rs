@@ -50,6 +50,7 @@ pub(crate) fn tests() -> Vec<Group> {
         hub_and_engine_layers_match_the_docs,
         only_designated_modules_send_writes_or_read_time,
         hack_test_runs_every_test_program,
+        unit_tests_are_in_a_module_named_tests,
         every_tokio_select_is_biased,
         select_check_detects_a_missing_biased_keyword,
         no_message_has_a_plural_suffix_in_parentheses,
@@ -147,6 +148,16 @@ fn hack_test_runs_every_test_program() {
         "simulation",
     ];
     assert_eq!(names, known.into(), "see CONTRIBUTING.md, Write tests");
+}
+
+fn unit_tests_are_in_a_module_named_tests() {
+    for entry in std::fs::read_dir(root().join("crates")).unwrap() {
+        for file in product_sources(&entry.unwrap().path().join("src")) {
+            let text = std::fs::read_to_string(&file).unwrap();
+            let product = text.split("mod tests {").next().unwrap();
+            assert!(!product.contains("#[test]"), "{}", file.display());
+        }
+    }
 }
 
 fn modules_have_no_import_cycles() {
@@ -281,7 +292,7 @@ fn only_designated_modules_send_writes_or_read_time() {
     for file in files {
         let name = file.strip_prefix(root()).unwrap().display().to_string();
         // Tests may drive an API server as a user would.
-        if name.contains("/tests/") || name.ends_with("_test.rs") {
+        if name.contains("/tests/") || name.ends_with("/tests.rs") {
             continue;
         }
         let text = std::fs::read_to_string(&file).unwrap();

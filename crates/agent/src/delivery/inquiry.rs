@@ -246,5 +246,4 @@ impl Wants for AnsweredWants {
 }
 
 #[cfg(test)]
-#[path = "inquiry_test.rs"]
 mod tests;

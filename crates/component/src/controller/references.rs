@@ -280,5 +280,4 @@ fn trim(object: &mut Metadata) {
 }
 
 #[cfg(test)]
-#[path = "references_test.rs"]
 mod tests;

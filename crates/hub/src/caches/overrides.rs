@@ -12,8 +12,6 @@
 pub(crate) mod cached;
 mod catch_up;
 pub(crate) mod interest;
-#[cfg(test)]
-mod interest_test;
 pub(crate) mod newest;
 pub(crate) mod pending;
 pub(crate) mod resolve;

@@ -516,5 +516,4 @@ pub(super) fn has_report(work: &WorkMeta) -> bool {
 }
 
 #[cfg(test)]
-#[path = "migrate_test.rs"]
 mod tests;

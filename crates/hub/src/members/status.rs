@@ -447,5 +447,4 @@ pub(crate) fn is_leaving(cluster: &MemberCluster) -> Option<Leaving> {
 }
 
 #[cfg(test)]
-#[path = "status_test.rs"]
 mod tests;

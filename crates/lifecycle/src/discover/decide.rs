@@ -447,3 +447,6 @@ fn already_in_fleet_outcome(
     }
     SourceState::Skipped.to_outcome(reasons::ALREADY_IN_FLEET, message)
 }
+
+#[cfg(test)]
+mod tests;

@@ -18,7 +18,6 @@
 //! sources.
 
 #[cfg(test)]
-#[path = "claim_test.rs"]
 mod tests;
 
 use k8s_openapi::api::rbac::v1::ClusterRole;

@@ -428,5 +428,4 @@ fn take_from_field_set(fields: &mut Value, path: &[String]) -> Option<Value> {
 }
 
 #[cfg(test)]
-#[path = "additions_test.rs"]
 mod tests;

@@ -179,5 +179,4 @@ fn format_like_go(value: &Value) -> String {
 }
 
 #[cfg(test)]
-#[path = "changed_fields_test.rs"]
 mod tests;

@@ -348,5 +348,4 @@ fn is_dropped(selector: &ManifestPart, manifest: &Manifest, live: &DynamicObject
 }
 
 #[cfg(test)]
-#[path = "completed_test.rs"]
 mod tests;

@@ -305,5 +305,4 @@ fn action_for_undesired(
 }
 
 #[cfg(test)]
-#[path = "decision_test.rs"]
 mod tests;

@@ -208,5 +208,4 @@ fn has_field(mut fields: &Value, pointer: &str, mut object: &Value) -> bool {
 }
 
 #[cfg(test)]
-#[path = "disputes_test.rs"]
 mod tests;

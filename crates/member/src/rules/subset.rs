@@ -283,5 +283,4 @@ pub(crate) fn same_scalar(wanted: &Value, found: &Value, amount: bool) -> bool {
 }
 
 #[cfg(test)]
-#[path = "subset_test.rs"]
 mod tests;

@@ -299,5 +299,4 @@ pub(crate) fn is_ready_pod(pod: &DynamicObject) -> bool {
 }
 
 #[cfg(test)]
-#[path = "webhooks_test.rs"]
 mod tests;

@@ -554,5 +554,4 @@ impl SyncItem<'_> {
 }
 
 #[cfg(test)]
-#[path = "item_test.rs"]
 pub(super) mod tests;

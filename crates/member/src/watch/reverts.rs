@@ -305,5 +305,4 @@ impl Reverts {
 }
 
 #[cfg(test)]
-#[path = "reverts_test.rs"]
 mod tests;

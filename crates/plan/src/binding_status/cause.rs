@@ -151,5 +151,4 @@ impl Report<'_> {
 }
 
 #[cfg(test)]
-#[path = "cause_test.rs"]
 mod tests;

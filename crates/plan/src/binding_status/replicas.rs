@@ -212,5 +212,4 @@ impl Report<'_> {
 }
 
 #[cfg(test)]
-#[path = "replicas_test.rs"]
 mod tests;

@@ -385,5 +385,4 @@ pub fn selected_before(placement: &Placement) -> &[ResourceIdentifier] {
 }
 
 #[cfg(test)]
-#[path = "status_test.rs"]
 mod tests;

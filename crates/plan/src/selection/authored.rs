@@ -304,3 +304,6 @@ impl RemovedField<'_> {
         }
     }
 }
+
+#[cfg(test)]
+mod tests;

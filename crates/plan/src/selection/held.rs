@@ -356,3 +356,6 @@ fn held_objects_message(held: &[(ManifestId, Why)]) -> String {
 pub(crate) fn format_first_names(all: impl ExactSizeIterator<Item = impl ToString>) -> String {
     text::some_of(all, NAMED)
 }
+
+#[cfg(test)]
+mod tests;

@@ -11,12 +11,10 @@
 //! | [`question::Answer`] | hub | annotation `windlass.dev/answer` |
 //! | a pause: the desired state is outdated, and no new one can be written yet | hub | annotation `windlass.dev/paused` |
 //!
-//! The names of fields and variants are a storage format, and `format_test.rs` pins them. A reader ignores unknown
+//! The names of fields and variants are a storage format, and `agent/tests.rs` pins them. A reader ignores unknown
 //! fields. It does nothing with a message that it can't read. A change that the other side could misread needs a new
 //! [`AGENT_PROTOCOL`](windlass_api::member::AGENT_PROTOCOL), which is in the agent's heartbeat and in each order.
 
-#[cfg(test)]
-mod format_test;
 pub mod order;
 pub mod orphans;
 pub mod question;
@@ -114,3 +112,6 @@ fn run_length_decode<T>(series: &[(usize, T)], total: usize) -> Option<impl Iter
         .flat_map(|(length, value)| std::iter::repeat_n(value, *length));
     (lengths.try_fold(0, usize::checked_add)? == total).then_some(values)
 }
+
+#[cfg(test)]
+mod tests;

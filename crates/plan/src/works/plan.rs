@@ -471,5 +471,4 @@ fn annotations_of(
 }
 
 #[cfg(test)]
-#[path = "plan_test.rs"]
 mod tests;

@@ -443,5 +443,4 @@ fn identifier(
 }
 
 #[cfg(test)]
-#[path = "read_test.rs"]
 mod tests;

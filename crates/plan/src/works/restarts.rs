@@ -183,5 +183,4 @@ impl Stager<'_> {
 }
 
 #[cfg(test)]
-#[path = "restarts_test.rs"]
 mod tests;

@@ -1,5 +1,7 @@
 //! Tests of the text and JSON output of update runs.
 
+mod checks;
+
 use serde_json::json;
 
 use super::{is_under_way, text, view};

@@ -18,7 +18,7 @@ const MENTIONS: [&str; 2] = [
 
 fn is_product_source(path: &str) -> bool {
     let parts = Vec::from_iter(path.split('/'));
-    let is_test = |name: &&str| ["tests", "tests.rs"].contains(name) || name.ends_with("_test.rs");
+    let is_test = |name: &&str| ["tests", "tests.rs"].contains(name);
     matches!(parts[..], ["crates", _, "src", ..])
         && path.ends_with(".rs")
         && !parts.iter().any(is_test)

@@ -56,7 +56,7 @@ pub(super) fn imports(source: &Path) -> BTreeMap<Module, BTreeMap<String, BTreeS
 
 pub(super) fn is_test(file: &Path) -> bool {
     let mut parts = file.iter().map(|part| part.to_string_lossy());
-    parts.any(|part| part.starts_with("test") || part.ends_with("_test.rs"))
+    parts.any(|part| part.starts_with("test"))
 }
 
 fn module_of(file: &Path) -> Module {

@@ -198,3 +198,6 @@ pub(crate) fn affected_placements<K: CachedOverrideKind>(
         &was - &is
     }
 }
+
+#[cfg(test)]
+mod tests;

@@ -437,5 +437,4 @@ pub(crate) fn has_reported(cluster: &MemberCluster) -> bool {
 }
 
 #[cfg(test)]
-#[path = "status_test.rs"]
 mod tests;

@@ -326,5 +326,4 @@ impl ScheduledWorkload {
 }
 
 #[cfg(test)]
-#[path = "schedule_test.rs"]
 mod tests;

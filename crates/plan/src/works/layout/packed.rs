@@ -110,5 +110,4 @@ fn split_by_size<'e, 'a>(entries: &'e [PackEntry<'a>], limit: usize) -> Vec<&'e 
 }
 
 #[cfg(test)]
-#[path = "packed_test.rs"]
 mod tests;

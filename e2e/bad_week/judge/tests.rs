@@ -2,11 +2,11 @@
 
 use std::time::Duration;
 
-use super::judge::Occasion::{self, Loss, Mishap, PlannedWork};
-use super::judge::Violation::{
+use super::Occasion::{self, Loss, Mishap, PlannedWork};
+use super::Violation::{
     FileLost, MoreThanOneBatchDown, PlannedWorkLeftNoCopy, ReadyWithoutItsVersion,
 };
-use super::judge::{Answer, Promise, Recording, Sample};
+use super::{Answer, Promise, Recording, Sample};
 
 /// Each stretch is `SECONDS A B [READY]`: the answers of two clusters as `VERSION[/FILE]` or `-`, and the version with
 /// which the placement is `Ready` on both.
@@ -47,7 +47,7 @@ fn recording(occasion: Occasion, copies: usize, stretches: &str) -> Recording {
     }
 }
 
-pub(super) fn judge_finds_each_violation_and_no_other() {
+pub(crate) fn judge_finds_each_violation_and_no_other() {
     let loss = || Loss {
         cluster: "a".to_owned(),
         notice: Duration::from_secs(60),
@@ -84,7 +84,7 @@ pub(super) fn judge_finds_each_violation_and_no_other() {
     }
 }
 
-pub(super) fn judge_counts_short_outages_in_its_figures() {
+pub(crate) fn judge_counts_short_outages_in_its_figures() {
     let recording = recording(Mishap, 2, "2 - -, 9 - v1, 1 - -, 5 v1 v1");
     assert_eq!(recording.most_down(), 2);
     assert_eq!(

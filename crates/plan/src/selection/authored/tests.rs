@@ -5,11 +5,11 @@ use windlass_api::labels::KUBECTL_LAST_APPLIED;
 use windlass_migrate::snapshot::Edition;
 use windlass_render::manifest::Manifest;
 
-use super::forms::{Forms, forms};
-use super::left_out::{LeftOut, Reason};
-use super::rules::ApiFilter;
-use super::written::Written;
-use super::{authored, sanitise};
+use super::super::forms::{Forms, forms};
+use super::super::left_out::{LeftOut, Reason};
+use super::super::rules::ApiFilter;
+use super::super::written::Written;
+use super::super::{authored, sanitise};
 use crate::render::open_envelopes_for_edition;
 
 const PORT: &str = r#"k:{"port":80,"protocol":"TCP"}"#;

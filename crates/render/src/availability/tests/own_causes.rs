@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 
-use super::{Availability, DynamicObject, ManifestId, WHY_LIMIT, assess, known_cause};
+use super::super::{Availability, DynamicObject, ManifestId, WHY_LIMIT, assess, known_cause};
 
 /// Who does that | the generation | that of the status | conditions | the result.
 /// A condition is `TYPE=STATUS/GENERATION/REASON/MESSAGE`, and `-` stands for no generation.

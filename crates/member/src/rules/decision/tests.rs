@@ -110,7 +110,7 @@ fn unwanted_rows() -> Vec<Row> {
 
 /// The cells of the tables in the module's documentation.
 fn documented() -> Vec<Vec<&'static str>> {
-    let lines = include_str!("decision.rs").lines();
+    let lines = include_str!("../decision.rs").lines();
     let rows = lines.filter_map(|line| line.strip_prefix("//! | "));
     let cells = rows.map(|row| {
         row.trim_end_matches('|')

@@ -6,9 +6,9 @@ use windlass_api::class::PlacementClass;
 use windlass_api::registry::keys::AUTO_RUN;
 use windlass_api::scoped::{MetricCheck, UpdateRun};
 
-use super::skip::Request;
-use super::view::{View, with_checks};
-use super::{check, may_have_checks, text};
+use super::super::skip::Request;
+use super::super::view::{View, with_checks};
+use super::super::{check, may_have_checks, text};
 use crate::testing::runs::{condition, run};
 
 /// A run in the stage canary (0), or in prod with its cluster updating (1) or unchanged and done (2).

@@ -1,7 +1,7 @@
 use serde_json::json;
 
-use super::Availability::{Available, Failed, NotYet};
-use super::{EVENTS, assess};
+use super::super::Availability::{Available, Failed, NotYet};
+use super::super::{EVENTS, assess};
 use crate::testing::id;
 
 #[test]

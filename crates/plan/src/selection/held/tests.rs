@@ -10,12 +10,10 @@ use windlass_api::registry::keys::{ADDON_VOUCHED, DELETE_HELD};
 use windlass_api::scoped::Placement;
 use windlass_render::manifest::{Manifest, ManifestId};
 
-use super::held::Verdict::{AskDefinition, Goes, Stays};
-use super::held::{
-    Judge, Sighting, Verdict, Why, message, message_while_stuck, went_with_definition,
-};
-use super::matcher;
-use super::rules::ApiFilter;
+use super::super::matcher;
+use super::super::rules::ApiFilter;
+use super::Verdict::{AskDefinition, Goes, Stays};
+use super::{Judge, Sighting, Verdict, Why, message, message_while_stuck, went_with_definition};
 use crate::identifier::identifier;
 
 fn object(api_version: &str, kind: &str, namespace: &str) -> Manifest {

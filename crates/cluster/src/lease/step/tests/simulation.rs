@@ -6,7 +6,7 @@ use std::collections::BinaryHeap;
 
 use proptest::prelude::*;
 
-use super::*;
+use super::super::*;
 use crate::clock;
 
 fn contender(identity: &str) -> Contender {

@@ -1,5 +1,7 @@
 //! Tests the decisions of a contender.
 
+mod simulation;
+
 use super::*;
 use crate::clock;
 

@@ -9,9 +9,9 @@ use windlass_cluster::ApiError;
 use windlass_plan::overrides::missing::StoreFailure;
 use windlass_render::{ObjectId, placed};
 
-use super::Overrides;
-use super::cached::CachedOverrideKind;
-use super::newest::build_snapshot;
+use super::super::Overrides;
+use super::super::cached::CachedOverrideKind;
+use super::super::newest::build_snapshot;
 use crate::caches::BY_OVERRIDE;
 use crate::caches::scoped::ScopedCache;
 use crate::queues::Queues;

@@ -4,13 +4,13 @@ use std::collections::BTreeMap;
 
 use windlass_api::ObjectKey;
 
-use super::decide::{
+use super::super::outcome::SourceState;
+use super::super::settings::{DiscoverMode, Settings};
+use super::super::source::{ClusterSource, SourceKind, SourcePhase};
+use super::{
     AddressComparison, JoinRecord, MemberSummary, NextAction, SourceDecisionInput, SourceIdentity,
     decide,
 };
-use super::outcome::SourceState;
-use super::settings::{DiscoverMode, Settings};
-use super::source::{ClusterSource, SourceKind, SourcePhase};
 
 const ROWS: &str = "
                                       | Identify

@@ -1,3 +1,6 @@
+mod jobs;
+mod own_causes;
+
 use super::*;
 use crate::testing::id;
 use serde_json::json;
