@@ -1,4 +1,4 @@
-//! Finds the commit for `windlass --version`, and compiles the C code of the simulations.
+//! Finds the commit for `windlass --version`.
 
 use std::path::Path;
 use std::process::Command;
@@ -9,7 +9,6 @@ fn main() {
         env!("CARGO_PKG_VERSION"),
         commit().as_deref().unwrap_or("unknown")
     );
-    link_repeatable_randomness();
 }
 
 /// The commit and its date. Sources without a repository can name them in `WINDLASS_COMMIT`.
@@ -42,16 +41,4 @@ fn git(args: &[&str]) -> Option<String> {
     let output = Command::new("git").args(args).output().ok()?;
     let text = String::from_utf8(output.stdout).ok()?;
     output.status.success().then(|| text.trim().to_owned())
-}
-
-/// Makes random numbers repeatable in simulations. Only integration tests link this code.
-fn link_repeatable_randomness() {
-    println!("cargo::rerun-if-changed=tests/simulation/getrandom.c");
-    let objects = cc::Build::new()
-        .file("tests/simulation/getrandom.c")
-        .cargo_metadata(false)
-        .compile_intermediates();
-    for object in objects {
-        println!("cargo::rustc-link-arg-tests={}", object.display());
-    }
 }

@@ -45,7 +45,7 @@
 //!   selection lists each kind whose watch was running already (`select/reconcile/catch_up.rs`), and the overrides.
 //!   That costs one list per kind and namespace, once. The lists only add objects, so a deletion just before may reach
 //!   only the second version. Before a deletion rolls out, the hub reads the placement again.
-//!   `crates/windlass/tests/simulation/races.rs` tests such cases with a delayed watch.
+//!   `tests/simulation/races.rs` tests such cases with a delayed watch.
 //! - **Own writes.** A status that the hub has written itself does not trigger its writer, except while a cluster
 //!   leaves or changes its mode.
 //! - **Large apps.** A budget limits the bytes that are delivered at once (`delivery/budget.rs`). The hub keeps the

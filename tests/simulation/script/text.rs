@@ -14,7 +14,7 @@ use crate::oracle::verdicts::Situation;
 
 /// The folder of the scripts that a test replays.
 pub(crate) fn folder() -> PathBuf {
-    Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/simulation/scripts")
+    Path::new(env!("CARGO_MANIFEST_DIR")).join("scripts")
 }
 
 /// The names of those scripts, in order.

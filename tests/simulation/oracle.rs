@@ -565,7 +565,7 @@ impl Observer for Oracle {
 
 #[test]
 fn oracle_imports_nothing_from_the_hub() {
-    let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/simulation");
+    let folder = std::path::Path::new(env!("CARGO_MANIFEST_DIR"));
     let mut paths = Vec::from(
         ["oracle", "oracle.rs", "wish.rs", "sharing/objects.rs"].map(|it| folder.join(it)),
     );

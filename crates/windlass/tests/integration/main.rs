@@ -1,1 +1,0 @@
-//! Tests the public paths of the workspace. The program `simulation` tests the whole hub.
