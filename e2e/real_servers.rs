@@ -1,8 +1,8 @@
 //! Features that simulated servers lack: conversion webhooks, quotas, and drains that take time.
 
-#[path = "../tests/tests/simulated/lifecycle/app.rs"]
+#[path = "../tests/simulated/lifecycle/app.rs"]
 mod app;
-#[path = "../tests/tests/simulated/evictions/apps.rs"]
+#[path = "../tests/simulated/evictions/apps.rs"]
 mod apps;
 mod drains;
 

@@ -41,7 +41,7 @@ pub(super) struct Bed {
 impl Bed {
     /// `deadline`: seconds after which a Deployment without progress has failed.
     pub(super) fn up(suite: &str, deadline: &'static str) -> Self {
-        let stages = format!("--config={}/tests/stages/crash-loop.yaml", root().display());
+        let stages = format!("--config={}/e2e/runtimes/crash-loop.yaml", root().display());
         let policies = windlass_tests::programs::mutating_policies().variable;
         let fleet = Fleet::real_with(suite, 1, &[("WINDLASS_FLAGS_KWOK", &stages), policies]);
         fleet.install_operator(PLANE);

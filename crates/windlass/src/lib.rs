@@ -24,7 +24,7 @@
 //!    `crates/client` and view models in `crates/views`.
 //! 5. Name arguments `placement`, `cluster`, `run` or `strategy`, so that the shell completes them. For other names,
 //!    extend `commands/completion.rs`. Find an app with `flags::app::AppName`.
-//! 6. Add a suite to `tests/tests/simulated`. Generate the command's page (CONTRIBUTING.md#generated-files), and add it
+//! 6. Add a suite to `tests/simulated`. Generate the command's page (CONTRIBUTING.md#generated-files), and add it
 //!    to `docs/SUMMARY.md`. Use the command in the guide for its task, and list new exit codes in
 //!    docs/reference/command-line.md#exit-codes.
 //!

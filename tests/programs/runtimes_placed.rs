@@ -4,7 +4,7 @@ use windlass_tests::{Fleet, Group, HubProcess, eventually, fleets, is_available,
 
 const MEMBERS: [&str; 2] = ["member-1", "member-2"];
 
-const OPERATOR: &str = include_str!("../../../docs/examples/operator-placement.yaml");
+const OPERATOR: &str = include_str!("../../docs/examples/operator-placement.yaml");
 
 const CHAT: &str = "
 {apiVersion: v1, kind: Namespace, metadata: {name: ai}}
