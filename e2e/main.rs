@@ -1,6 +1,4 @@
 //! Suites that need real control planes. `hack/test` runs them with `WINDLASS_REAL=1`.
-//!
-//! This is the program `real` of the package in `tests`, which has the harness. So both folders share one build.
 #![allow(
     clippy::unwrap_used,
     clippy::expect_used,
