@@ -18,7 +18,7 @@
 //! # Where a change goes
 //!
 //! - **Pauses, skips, aborts and retries:** their annotations: `registry/keys.rs`; the commands' writes:
-//!   `crates/client/src/decisions.rs`; their effect: the tables in `crates/plan/src/planner/decisions.rs` and
+//!   `crates/frontend/src/decisions.rs`; their effect: the tables in `crates/plan/src/planner/decisions.rs` and
 //!   `paused.rs`.
 //! - **Whether a cluster is healthy; which version a replacement gets; when the next cluster is tried:** `health.rs`;
 //!   `crates/plan/src/planner/moves/working.rs`; `attempts.rs` in that folder.

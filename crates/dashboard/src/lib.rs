@@ -28,7 +28,7 @@
 //! ```
 //!
 //! The dashboard is a client of the API server, also inside the hub's process: it shares no cache and no credentials
-//! with the hub. Like the commands, it uses the view models of `crates/views` and the actions of `crates/client`.
+//! with the hub. Like the commands, it uses the view models of `crates/views` and the actions of `crates/frontend`.
 //!
 //! Feeds report changes ten times a second. A page is then drawn again, once for all viewers with the same URL and
 //! permissions. Each browser gets the parts that differ from its last version, and `assets/live.js` changes only those
@@ -67,7 +67,7 @@ use futures::future::BoxFuture;
 use kube::Client;
 use kube::config::Kubeconfig;
 use tokio::net::TcpListener;
-use windlass_client::Failure;
+use windlass_frontend::Failure;
 use windlass_plan::selection::rules::ApiFilter;
 
 use self::entry::EntryTokens;

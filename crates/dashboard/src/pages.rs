@@ -16,8 +16,8 @@ use windlass_api::placement::VersionStatus;
 use windlass_api::scoped::{
     Binding, MetricCheck, Placement, PlacementLog, PolicySnapshot, SnapshotMeta, UpdateRun,
 };
-use windlass_client::objects::current;
 use windlass_cluster::{Cache, clock};
+use windlass_frontend::objects::current;
 use windlass_hub::caches::scoped::Scoped;
 use windlass_plan::owner::placement_of_run;
 use windlass_plan::planner::observed_state::ObservedState;

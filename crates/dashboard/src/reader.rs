@@ -18,9 +18,9 @@ use kube::{Api, Client};
 use windlass_api::names::HUB_NAMESPACE;
 use windlass_api::scoped::{Placement, Scope};
 use windlass_api::{ObjectKey, backoff};
-use windlass_client::lease;
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::{ApiError, Cache};
+use windlass_frontend::lease;
 use windlass_hub::FIELD_MANAGER;
 use windlass_hub::caches::scoped::{Scoped, api_in};
 

@@ -8,9 +8,9 @@ use k8s_openapi::api::authentication::v1::SelfSubjectReview;
 use kube::Client;
 use kube::client::Body;
 use kube::config::Kubeconfig;
-use windlass_client::Failure;
 use windlass_cluster::kubeconfig::server;
 use windlass_cluster::{ApiError, Writer};
+use windlass_frontend::Failure;
 
 use crate::entry::EntryTokens;
 use crate::guard::{cookie, form_token, header};
@@ -85,7 +85,7 @@ impl ViewerAuth {
             return Err("--dashboard sends users' tokens to the API server, so its URL must begin with https://".into());
         }
         kubeconfig.auth_infos.clear();
-        Ok(Self::Token(windlass_client::connect(kubeconfig).await?))
+        Ok(Self::Token(windlass_frontend::connect(kubeconfig).await?))
     }
 
     /// Returns the user behind a request, or `None` if the request has no token.

@@ -4,9 +4,9 @@ pub(crate) mod cleanup;
 
 use windlass_api::Condition;
 use windlass_api::member::MemberCluster;
-use windlass_client::Failure;
-use windlass_client::kubernetes::{ApiErrorContext, update};
 use windlass_cluster::Writer;
+use windlass_frontend::Failure;
+use windlass_frontend::kubernetes::{ApiErrorContext, update};
 use windlass_hub::members::claims;
 use windlass_status::conditions;
 

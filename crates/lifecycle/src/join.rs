@@ -26,11 +26,11 @@ use windlass_api::labels;
 use windlass_api::member::MemberCluster;
 use windlass_api::registry::keys;
 use windlass_api::work::AppliedWork;
-use windlass_client::kubernetes::{ApiErrorContext, connect, resource_of, wait};
-use windlass_client::stdio::print_line;
-use windlass_client::{Failure, api_failure, suggest};
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{ApiError, Writer, clock};
+use windlass_frontend::kubernetes::{ApiErrorContext, connect, resource_of, wait};
+use windlass_frontend::stdio::print_line;
+use windlass_frontend::{Failure, api_failure, suggest};
 use windlass_member::{claim, install};
 
 pub use self::address::AddressOptions;

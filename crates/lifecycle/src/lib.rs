@@ -1,7 +1,7 @@
 //! The life cycle of member clusters.
 //!
 //! The binary has the flags, the prompts and the output formats. Functions here take plain options, and print their
-//! progress through `windlass_client::stdio`.
+//! progress through `windlass_frontend::stdio`.
 //!
 //! | module | what it does |
 //! |---|---|

@@ -7,11 +7,11 @@ use windlass_api::labels;
 use windlass_api::member::{Identity, MemberCluster};
 use windlass_api::names::member_namespace;
 use windlass_api::registry::{condition_types, keys};
-use windlass_client::kubernetes::{ApiErrorContext, connect, update, wait};
-use windlass_client::stdio::print_line;
-use windlass_client::{Failure, suggest};
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{Writer, clock};
+use windlass_frontend::kubernetes::{ApiErrorContext, connect, update, wait};
+use windlass_frontend::stdio::print_line;
+use windlass_frontend::{Failure, suggest};
 use windlass_hub::members::pull::account;
 
 use crate::fleet;

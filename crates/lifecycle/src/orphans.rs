@@ -12,10 +12,10 @@ use std::time::Duration;
 
 use windlass_api::ObjectKey;
 use windlass_api::names::ADDON_PLACEMENT_PREFIX;
-use windlass_client::member_clusters::Members;
-use windlass_client::member_credentials::Credentials;
-use windlass_client::{Failure, suggest};
 use windlass_cluster::Writer;
+use windlass_frontend::member_clusters::Members;
+use windlass_frontend::member_credentials::Credentials;
+use windlass_frontend::{Failure, suggest};
 use windlass_views::reference::{PLACEMENTS, Reference, addon_name};
 use windlass_views::table::line;
 

@@ -18,11 +18,11 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use windlass_api::ObjectKey;
-use windlass_client::member_clusters::Members;
-use windlass_client::member_credentials::{Credentials, flag_for};
-use windlass_client::{Failure, objects};
 use windlass_cluster::clock::Instant;
 use windlass_cluster::{Unreadable, Writer};
+use windlass_frontend::member_clusters::Members;
+use windlass_frontend::member_credentials::{Credentials, flag_for};
+use windlass_frontend::{Failure, objects};
 use windlass_plan::selection::rules::ApiFilter;
 use windlass_views::naming::fleet_name;
 

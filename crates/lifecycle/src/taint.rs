@@ -5,11 +5,11 @@ use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
 use windlass_api::member::{MemberCluster, Taint};
 use windlass_api::placement::TaintEffect;
 use windlass_api::{labels, text};
-use windlass_client::kubernetes::{ApiErrorContext, update};
-use windlass_client::stdio::print_line;
-use windlass_client::{Failure, api_failure, objects, suggest};
 use windlass_cluster::Writer;
 use windlass_cluster::cache::once;
+use windlass_frontend::kubernetes::{ApiErrorContext, update};
+use windlass_frontend::stdio::print_line;
+use windlass_frontend::{Failure, api_failure, objects, suggest};
 use windlass_rollout::is_over;
 
 /// The taint of a cluster that is cordoned.

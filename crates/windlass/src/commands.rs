@@ -34,7 +34,7 @@ mod uncordon;
 mod wait;
 
 use clap::Subcommand;
-use windlass_client::Failure;
+use windlass_frontend::Failure;
 
 #[derive(Subcommand)]
 pub(crate) enum CliCommand {

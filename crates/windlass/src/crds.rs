@@ -1,6 +1,6 @@
 //! The CustomResourceDefinitions as files.
 
-use windlass_client::Failure;
+use windlass_frontend::Failure;
 
 /// Every CRD as its file name and its YAML.
 pub(crate) fn files() -> Result<Vec<(String, String)>, Failure> {

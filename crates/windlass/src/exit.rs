@@ -1,6 +1,6 @@
 //! Errors that set the exit code.
 
-use windlass_client::Failure;
+use windlass_frontend::Failure;
 
 /// The exit code if a version is stalled, or can't run without a change.
 pub(crate) const STALLED: u8 = 4;

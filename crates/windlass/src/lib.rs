@@ -18,10 +18,10 @@
 //!    `ConnectionFlags` or `HubConnectionFlags` from `flags/connection.rs`.
 //! 2. In `commands.rs`, add the module, a variant of `Command` and an arm in `Command::run`. The variant's doc comment
 //!    is the help text; its first paragraph is one short line. Add the command to a group in `help.rs`.
-//! 3. Print results with `terminal::output::Output`. End a suggested command with `windlass_client::suggest::flags()`,
+//! 3. Print results with `terminal::output::Output`. End a suggested command with `windlass_frontend::suggest::flags()`,
 //!    so that it reaches the same hub.
 //! 4. Move code that another command needs to one of the other folders. If the dashboard needs it too, put requests in
-//!    `crates/client` and view models in `crates/views`.
+//!    `crates/frontend` and view models in `crates/views`.
 //! 5. Name arguments `placement`, `cluster`, `run` or `strategy`, so that the shell completes them. For other names,
 //!    extend `commands/completion.rs`. Find an app with `flags::app::AppName`.
 //! 6. Add a suite to `tests/simulated`. Generate the command's page (CONTRIBUTING.md#generated-files), and add it
@@ -32,7 +32,7 @@
 //!
 //! - **What `place` accepts; the order of its writes:** `app/objects.rs`; `commands/place/store.rs`.
 //! - **The hub's flags; what `status` and `run show` print; what `plan` prints:** `serve/hub.rs`; `crates/views`;
-//!   `crates/client/src/plan`.
+//!   `crates/frontend/src/plan`.
 
 mod app;
 mod commands;
@@ -61,8 +61,8 @@ use std::process::ExitCode;
 use clap::{CommandFactory, FromArgMatches, Parser, Subcommand};
 use futures::future::BoxFuture;
 use tokio::runtime::Runtime;
-use windlass_client::Failure;
 use windlass_cluster::clock;
+use windlass_frontend::Failure;
 
 use self::commands::{CliCommand, agent, hub};
 use self::exit::ExitError;
@@ -108,7 +108,7 @@ fn parse() -> Cli {
         std::env::args_os().collect(),
         CliCommand::has_subcommand,
     );
-    let is_plugin = windlass_client::stdio::program_name() == "kubectl-windlass";
+    let is_plugin = windlass_frontend::stdio::program_name() == "kubectl-windlass";
     if is_plugin {
         args[0] = "kubectl windlass".into();
     }

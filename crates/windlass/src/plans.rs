@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use prometheus::Registry;
 use serde::Serialize;
-use windlass_client::plan::View;
-use windlass_client::plan::review::pull_request_comment;
-use windlass_client::plan::text::warning_lines;
-use windlass_client::{Failure, stdio};
+use windlass_frontend::plan::View;
+use windlass_frontend::plan::review::pull_request_comment;
+use windlass_frontend::plan::text::warning_lines;
+use windlass_frontend::{Failure, stdio};
 use windlass_views::groups::WIDE_HINT;
 use windlass_views::naming::fleet_name;
 use windlass_views::table::line;

@@ -9,7 +9,7 @@ use clap::Parser;
 use futures::{StreamExt, TryStreamExt};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use serde_json::Value;
-use windlass_client::Failure;
+use windlass_frontend::Failure;
 use windlass_sim::{Certificate, Node, Server, Workloads};
 
 use crate::crds;

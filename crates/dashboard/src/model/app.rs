@@ -3,7 +3,7 @@
 use windlass_api::ObjectKey;
 use windlass_api::collections::StableSort;
 use windlass_api::scoped::UpdateRun;
-use windlass_client::decisions::is_paused;
+use windlass_frontend::decisions::is_paused;
 use windlass_plan::planner::runs::is_run_of;
 use windlass_status::decisions::paused_condition;
 use windlass_views::app_summary::app_badge;

@@ -6,7 +6,7 @@ use windlass_api::decisions::OF_PAUSE;
 use windlass_api::registry::reasons::ROLLING_BACK;
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, text};
-use windlass_client::rollback::rolling::RollingUpdateRollback;
+use windlass_frontend::rollback::rolling::RollingUpdateRollback;
 use windlass_plan::planner::ledger::Ledger;
 use windlass_plan::planner::rollback::rollback_target_of;
 use windlass_status::decisions::rollback_condition;

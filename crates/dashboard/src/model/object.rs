@@ -11,7 +11,7 @@ use windlass_api::member::MemberCluster;
 use windlass_api::placement::{FailedResourcePlacement, PatchDetail, ResourceIdentifier};
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::{ObjectKey, text};
-use windlass_client::comparison::Compared;
+use windlass_frontend::comparison::Compared;
 use windlass_member::diff::between;
 use windlass_plan::identifier::id_of;
 use windlass_render::differences::{REDACTED, redact};

@@ -7,7 +7,7 @@ use kube::ResourceExt;
 use windlass_api::registry::keys;
 use windlass_api::text;
 use windlass_api::version::VersionName;
-use windlass_client::version_diff::{DifferingObject, differing_objects, unified_diff};
+use windlass_frontend::version_diff::{DifferingObject, differing_objects, unified_diff};
 use windlass_plan::snapshots::{Group, Groups};
 use windlass_render::manifest::{Manifest, ManifestId};
 

@@ -17,10 +17,10 @@ use serde_json::{Value, json};
 use tokio::time::timeout;
 use windlass_api::registry::reasons;
 use windlass_api::{ObjectKey, text};
-use windlass_client::Failure;
 use windlass_cluster::kubeconfig::{self, current_cluster};
 use windlass_cluster::providers::{self, Providers, TokenSource, with_provider_auth};
 use windlass_cluster::{ConnectError, clock, parse_stored_kubeconfig};
+use windlass_frontend::Failure;
 
 use super::cloud::CloudLogin;
 use super::origin::with_current_context;
@@ -250,7 +250,7 @@ impl SourceAccess {
     async fn client(&self) -> Result<Client, Failure> {
         // A credential plugin blocks its thread, and the other sources must not wait for it.
         let (runtime, copy) = (tokio::runtime::Handle::current(), self.config.clone());
-        let connect = move || runtime.block_on(windlass_client::connect(copy));
+        let connect = move || runtime.block_on(windlass_frontend::connect(copy));
         let client = timeout(PLUGIN_TIMEOUT, clock::spawn_blocking("connect", connect)).await;
         let client = client.map_err(|_| "the credential plugin does not finish")???;
         // The wait for a provider must not count against the cluster's time to answer.

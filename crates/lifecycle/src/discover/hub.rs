@@ -12,8 +12,8 @@ use windlass_api::names::HUB_NAMESPACE;
 use windlass_api::registry::keys::INVENTORY;
 use windlass_api::registry::{condition_types, keys, reasons};
 use windlass_api::{ObjectKey, values};
-use windlass_client::kubernetes::update;
 use windlass_cluster::{ApiError, Cache, CacheOptions, CacheSet, Change, Index, Writer, clock};
+use windlass_frontend::kubernetes::update;
 use windlass_status::conditions::{self, NewCondition};
 
 use super::decide::{JoinRecord, MemberSummary};

@@ -7,10 +7,10 @@ use futures::{StreamExt, stream};
 use serde::Serialize;
 use windlass_api::registry::reasons;
 use windlass_api::{ObjectKey, text};
-use windlass_client::Failure;
-use windlass_client::kubernetes::{connect, wait};
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{CacheSet, clock};
+use windlass_frontend::Failure;
+use windlass_frontend::kubernetes::{connect, wait};
 
 use super::access::ProcessCredentials;
 use super::hub::{Caches, DiscoveryHub, OnChange};
@@ -51,7 +51,7 @@ pub async fn run(
     let config = origin::read_kubeconfig(source.as_ref().unwrap_or(&join.hub))?;
     let origin = match settings.kind {
         SourceKind::Kubeconfig => SourceReader::Contexts(Box::new(config)),
-        _ => SourceReader::Server(windlass_client::connect(config).await?),
+        _ => SourceReader::Server(windlass_frontend::connect(config).await?),
     };
     let caches = CacheSet::default();
     let rows = async {

@@ -11,9 +11,9 @@ use windlass_api::conditions::Status;
 use windlass_api::member::MemberCluster;
 use windlass_api::registry::reasons;
 use windlass_api::{ObjectKey, backoff};
-use windlass_client::{Failure, stdio};
 use windlass_cluster::ApiError;
 use windlass_cluster::clock::{self, Instant};
+use windlass_frontend::{Failure, stdio};
 
 use super::access::{ProcessCredentials, SourceAccess};
 use super::address::{self, AddressUpdate};

@@ -12,13 +12,13 @@ use prometheus::Registry;
 use windlass_api::ObjectKey;
 use windlass_api::names::HUB_NAMESPACE;
 use windlass_api::registry::{keys, reasons};
-use windlass_client::Failure;
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::lease::step::Timing;
 use windlass_cluster::process::{Controllers, Identity, Process, ProcessError, Setup, Tasks};
 use windlass_cluster::signals::shutdown_signal;
 use windlass_cluster::worker::{self, Next};
 use windlass_cluster::{ApiError, ConnectOptions, Events, Writer, clock, events};
+use windlass_frontend::Failure;
 
 use super::access::ProcessCredentials;
 use super::hub::{AffectedSources, Caches, DiscoveryHub, OnChange};

@@ -3,7 +3,7 @@
 use windlass_api::decisions::Pause;
 use windlass_api::health::{Cause, unhealthy_state};
 use windlass_api::member::MemberCluster;
-use windlass_client::suggest;
+use windlass_frontend::suggest;
 use windlass_views::table::line;
 
 use super::DrainOptions;

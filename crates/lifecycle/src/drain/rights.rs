@@ -2,8 +2,8 @@
 //! evicted.
 
 use k8s_openapi::api::authorization::v1::ResourceAttributes;
-use windlass_client::kubernetes::is_denied;
 use windlass_cluster::Writer;
+use windlass_frontend::kubernetes::is_denied;
 
 const CLUSTERS: &str = "cluster.kubernetes-fleet.io";
 const PLACEMENTS: &str = "placement.kubernetes-fleet.io";

@@ -7,9 +7,9 @@ use kube::ResourceExt;
 use kube::core::ApiResource;
 use windlass_api::member::MemberCluster;
 use windlass_api::names::{HUB_NAMESPACE, SERVICE_ACCOUNT};
-use windlass_client::Failure;
-use windlass_client::kubernetes::ApiErrorContext;
 use windlass_cluster::{ApiError, Propagation, Writer};
+use windlass_frontend::Failure;
+use windlass_frontend::kubernetes::ApiErrorContext;
 
 use super::identity::stored_secret;
 use super::ownership_lock::JoinContext;

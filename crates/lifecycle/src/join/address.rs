@@ -19,11 +19,11 @@ use windlass_api::names;
 use windlass_api::names::SERVICE_ACCOUNT;
 use windlass_api::registry::keys;
 use windlass_api::work::AppliedWork;
-use windlass_client::Failure;
-use windlass_client::kubernetes::{connect, update, wait};
-use windlass_client::stdio::print_line;
 use windlass_cluster::kubeconfig::is_insecure;
 use windlass_cluster::{ApiError, Writer, clock, parse_stored_kubeconfig};
+use windlass_frontend::Failure;
+use windlass_frontend::kubernetes::{connect, update, wait};
+use windlass_frontend::stdio::print_line;
 use windlass_member::credentials::Endpoint;
 
 use super::identity::{JoinCandidate, stored_kubeconfig, stored_secret, uid_of};
@@ -170,7 +170,7 @@ impl MemberAddress {
                 }
             });
         }
-        let client = windlass_client::connect(kubeconfig).await?;
+        let client = windlass_frontend::connect(kubeconfig).await?;
         if *server != candidate.endpoint.server && !accepts_connections(&self.endpoint).await {
             print_line(&format!(
                 "warning: this machine can't reach {server}, so the hub's credentials are untested; check that the \

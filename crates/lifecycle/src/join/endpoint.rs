@@ -5,7 +5,7 @@ use std::path::Path;
 use base64::Engine;
 use base64::engine::general_purpose::STANDARD;
 use kube::config::{Cluster, Kubeconfig};
-use windlass_client::Failure;
+use windlass_frontend::Failure;
 use windlass_member::credentials::Endpoint;
 
 /// The endpoint of the current context. A CA file is inlined, because the hub can't read it.

@@ -14,10 +14,10 @@ use kube::ResourceExt;
 use serde_json::Value;
 use windlass_api::names::{self, HUB_NAMESPACE, SERVICE_ACCOUNT};
 use windlass_api::registry::{condition_types, keys};
-use windlass_client::kubernetes::{ApiErrorContext, update, wait};
-use windlass_client::stdio::print_line;
-use windlass_client::{Failure, suggest};
 use windlass_cluster::{Writer, clock};
+use windlass_frontend::kubernetes::{ApiErrorContext, update, wait};
+use windlass_frontend::stdio::print_line;
+use windlass_frontend::{Failure, suggest};
 use windlass_member::{credentials, install, lifetime};
 
 use super::account::Account;

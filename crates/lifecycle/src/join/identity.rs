@@ -10,10 +10,10 @@ use windlass_api::names;
 use windlass_api::pull::Work;
 use windlass_api::registry::keys;
 use windlass_api::work::AppliedWork;
-use windlass_client::kubernetes::{ApiErrorContext, update};
-use windlass_client::{Failure, suggest};
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{ApiError, Writer, clock, parse_stored_kubeconfig};
+use windlass_frontend::kubernetes::{ApiErrorContext, update};
+use windlass_frontend::{Failure, suggest};
 use windlass_hub::members::status::Endpoint as Stored;
 use windlass_member::claim::{self, Claim};
 use windlass_member::credentials::{Endpoint, KUBECONFIG_KEY};
@@ -59,7 +59,7 @@ impl MemberConnector<'_> {
         };
         // This names the missing part of an incomplete kubeconfig.
         endpoint::from_kubeconfig(&kubeconfig)?;
-        let client = windlass_client::connect(kubeconfig.clone()).await?;
+        let client = windlass_frontend::connect(kubeconfig.clone()).await?;
         ConnectedCluster::identify(client, &kubeconfig).await
     }
 }

@@ -5,7 +5,7 @@ use std::collections::BTreeMap;
 use kube::ResourceExt;
 use windlass_api::member::{MemberCluster, Taint};
 use windlass_api::registry::keys;
-use windlass_client::kubernetes::update;
+use windlass_frontend::kubernetes::update;
 use windlass_hub::members::former::Former;
 
 /// Changes to the labels, values and taints of a cluster.

@@ -6,11 +6,11 @@ use kube::ResourceExt;
 use serde_json::{Map, Value, json};
 use windlass_api::names::{AGENTS_NAMESPACE, HUB_NAMESPACE, SERVICE_ACCOUNT};
 use windlass_api::registry::keys;
-use windlass_client::Failure;
-use windlass_client::kubernetes::ApiErrorContext;
 use windlass_cluster::Writer;
 use windlass_cluster::kubeconfig::current_cluster;
 use windlass_cluster::providers::CONFIG_EXTENSION;
+use windlass_frontend::Failure;
+use windlass_frontend::kubernetes::ApiErrorContext;
 use windlass_member::credentials;
 
 use super::address::is_for_cluster;

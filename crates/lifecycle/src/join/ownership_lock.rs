@@ -6,11 +6,11 @@ use windlass_api::member::MemberCluster;
 use windlass_api::names::{AGENT, SERVICE_ACCOUNT};
 use windlass_api::registry::keys;
 use windlass_api::work::AppliedWork;
-use windlass_client::Failure;
-use windlass_client::kubernetes::{ApiErrorContext, update};
-use windlass_client::stdio::print_line;
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{ApiError, Writer, clock};
+use windlass_frontend::Failure;
+use windlass_frontend::kubernetes::{ApiErrorContext, update};
+use windlass_frontend::stdio::print_line;
 use windlass_member::claim::{self, Claim};
 
 use super::endpoint;

@@ -4,10 +4,10 @@ use k8s_openapi::api::core::v1::{Secret, ServiceAccount};
 use k8s_openapi::api::rbac::v1::{Role, RoleBinding};
 use kube::ResourceExt;
 use windlass_api::names::{HUB_NAMESPACE, SERVICE_ACCOUNT};
-use windlass_client::Failure;
-use windlass_client::kubernetes::wait;
-use windlass_client::stdio::print_line;
 use windlass_cluster::{ApiError, Writer, clock};
+use windlass_frontend::Failure;
+use windlass_frontend::kubernetes::wait;
+use windlass_frontend::stdio::print_line;
 use windlass_member::{install, token_secrets};
 
 use super::{POLL_INTERVAL, READY_TIMEOUT, apply};

@@ -30,11 +30,11 @@ use windlass_api::labels;
 use windlass_api::member::MemberCluster;
 use windlass_api::names::{AGENT, AGENTS_NAMESPACE, HUB_NAMESPACE};
 use windlass_api::registry::keys;
-use windlass_client::kubernetes::update;
-use windlass_client::stdio::{self, print_line};
-use windlass_client::{Failure, suggest};
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{Writer, clock};
+use windlass_frontend::kubernetes::update;
+use windlass_frontend::stdio::{self, print_line};
+use windlass_frontend::{Failure, suggest};
 use windlass_hub::members::pull::account;
 use windlass_plan::replaced::mark_replaced;
 

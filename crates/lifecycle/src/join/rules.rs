@@ -3,8 +3,8 @@
 use std::path::Path;
 
 use serde_json::Value;
-use windlass_client::Failure;
 use windlass_cluster::files;
+use windlass_frontend::Failure;
 use windlass_member::install;
 
 /// The hub's RBAC rules: all rights, or the rules in a file plus the minimum that the hub needs.

@@ -7,10 +7,10 @@ use kube::ResourceExt;
 use serde_json::Value;
 use windlass_api::registry::keys;
 use windlass_api::work::AppliedWork;
-use windlass_client::Failure;
-use windlass_client::kubernetes::ApiErrorContext;
 use windlass_cluster::Writer;
 use windlass_cluster::kubeconfig::Files;
+use windlass_frontend::Failure;
+use windlass_frontend::kubernetes::ApiErrorContext;
 use windlass_member::claim::{self, Claim};
 
 use super::address::{self, AddressOptions};

@@ -11,12 +11,12 @@ use windlass_api::placement::{
 };
 use windlass_api::scoped::Placement;
 use windlass_api::text::some_of;
-use windlass_client::kubernetes::ApiErrorContext;
-use windlass_client::member_clusters::Use;
-use windlass_client::member_credentials::Credentials;
-use windlass_client::stdio::print_line;
-use windlass_client::{Failure, suggest};
 use windlass_cluster::{ApiError, Writer, clock};
+use windlass_frontend::kubernetes::ApiErrorContext;
+use windlass_frontend::member_clusters::Use;
+use windlass_frontend::member_credentials::Credentials;
+use windlass_frontend::stdio::print_line;
+use windlass_frontend::{Failure, suggest};
 use windlass_hub::caches::scoped::api_in;
 use windlass_plan::selection::rules::ApiFilter;
 use windlass_render::revision::Record;

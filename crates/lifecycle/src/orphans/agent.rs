@@ -6,12 +6,12 @@ use k8s_openapi::api::core::v1::Secret;
 use kube::{Client, ResourceExt};
 use windlass_agent::copy_name;
 use windlass_api::names::HUB_NAMESPACE;
-use windlass_client::kubernetes::ApiErrorContext;
-use windlass_client::member_clusters::unanswered;
-use windlass_client::stdio::print_line;
-use windlass_client::{Failure, suggest};
 use windlass_cluster::Writer;
 use windlass_cluster::clock::{self, Instant};
+use windlass_frontend::kubernetes::ApiErrorContext;
+use windlass_frontend::member_clusters::unanswered;
+use windlass_frontend::stdio::print_line;
+use windlass_frontend::{Failure, suggest};
 
 use super::FIELD_MANAGER;
 use super::find::Orphan;

@@ -5,10 +5,10 @@ use windlass_api::collections::StableSort;
 use windlass_api::labels::placement_selector;
 use windlass_api::scoped::{Binding, Scope};
 use windlass_api::text::natural;
-use windlass_client::kubernetes::scoped_apis;
-use windlass_client::{Failure, api_failure, suggest};
 use windlass_cluster::ApiError;
 use windlass_cluster::cache::once::{self, Found};
+use windlass_frontend::kubernetes::scoped_apis;
+use windlass_frontend::{Failure, api_failure, suggest};
 use windlass_views::table::by_key;
 
 use super::BindingSelection;

@@ -5,8 +5,8 @@
 
 use kube::Client;
 use windlass_api::ObjectKey;
-use windlass_client::version_diff::list_versions;
 use windlass_cluster::ApiError;
+use windlass_frontend::version_diff::list_versions;
 
 use super::wanted::snapshot_index_of;
 use crate::restore::kept::ClusterKeptVersion;

@@ -7,11 +7,11 @@ use kube::api::ApiResource;
 use windlass_api::ObjectKey;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Binding, Placement, Scope};
-use windlass_client::member_clusters::no_cluster;
-use windlass_client::{Failure, api_failure, suggest};
 use windlass_cluster::ApiError;
 use windlass_cluster::cache::once::Found;
 use windlass_cluster::client::dynamic_api;
+use windlass_frontend::member_clusters::no_cluster;
+use windlass_frontend::{Failure, api_failure, suggest};
 use windlass_views::naming;
 
 use super::BindingSelection;

@@ -1,6 +1,6 @@
 //! Chooses where to read the version that a cluster keeps.
 
-use windlass_client::member_clusters::Members;
+use windlass_frontend::member_clusters::Members;
 use windlass_plan::owner::named_by;
 
 use super::agent;

@@ -9,7 +9,7 @@ use windlass_api::placement::SelectionScope;
 use windlass_api::registry::keys;
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, PLACEMENT_GROUP};
-use windlass_client::suggest;
+use windlass_frontend::suggest;
 use windlass_hub::preview::{self, Proposal};
 use windlass_plan::selection::interest::{Interest, Object as Candidate};
 use windlass_plan::selection::matcher;

@@ -4,7 +4,7 @@ use kube::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::registry::condition_types::VERSION_KEPT;
 use windlass_api::scoped::Binding;
-use windlass_client::suggest;
+use windlass_frontend::suggest;
 use windlass_plan::binding_status::kept::kept_record;
 use windlass_plan::owner::{named_by, placement_of};
 use windlass_render::revision::{Record, ReplicaCountsRevision, Revision};

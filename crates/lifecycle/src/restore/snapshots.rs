@@ -3,8 +3,8 @@
 use kube::{Api, Client, ResourceExt};
 use windlass_api::ObjectKey;
 use windlass_api::scoped::{Binding, Snapshot};
-use windlass_client::version_diff::list_versions;
 use windlass_cluster::ApiError;
+use windlass_frontend::version_diff::list_versions;
 use windlass_hub::caches::scoped::api_in;
 use windlass_hub::secret_values;
 use windlass_migrate::snapshot::ResourceHashes;

@@ -5,7 +5,7 @@ use windlass_api::labels::placement_selector;
 use windlass_api::pull::Work;
 use windlass_api::registry::keys;
 use windlass_api::{ObjectKey, labels, names};
-use windlass_client::objects::list;
+use windlass_frontend::objects::list;
 
 /// The Works of a placement for a cluster.
 ///

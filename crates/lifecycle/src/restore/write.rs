@@ -4,12 +4,12 @@ use std::time::Duration;
 
 use kube::core::DynamicObject;
 use serde_json::Value;
-use windlass_client::Failure;
-use windlass_client::kubernetes::{ApiErrorContext, wait};
-use windlass_client::stdio::print_line;
 use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::retry::ConflictRetry;
 use windlass_cluster::{ApiError, Discovery, Writer, clock};
+use windlass_frontend::Failure;
+use windlass_frontend::kubernetes::{ApiErrorContext, wait};
+use windlass_frontend::stdio::print_line;
 use windlass_plan::selection::authored;
 use windlass_plan::selection::sanitise::sanitise;
 use windlass_plan::selection::written::Written;

@@ -5,9 +5,9 @@ use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
 use serde_json::Value;
 use windlass_api::scoped::Scope;
 use windlass_api::{PLACEMENT_GROUP, STORAGE_VERSION};
-use windlass_client::objects;
 use windlass_cluster::ApiError;
 use windlass_cluster::client::dynamic_api;
+use windlass_frontend::objects;
 
 pub(crate) fn envelope_kind(scope: Scope) -> ApiResource {
     let kind = match scope {

@@ -8,8 +8,8 @@ use futures::FutureExt;
 use futures::future::BoxFuture;
 use tokio::runtime::{Builder, Runtime};
 use windlass_agent::AgentOptions;
-use windlass_client::Failure;
 use windlass_cluster::signals::shutdown_signal;
+use windlass_frontend::Failure;
 
 use crate::serve::election;
 use crate::serve::listen::{self, ListenAddress};

@@ -14,9 +14,9 @@ use kube::api::ApiResource;
 use windlass_api::addon::Addon;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Placement, Scope, UpdateRun, UpdateStrategy};
-use windlass_client::{Failure, objects, stdio};
 use windlass_cluster::client::dynamic_api;
 use windlass_cluster::clock;
+use windlass_frontend::{Failure, objects, stdio};
 use windlass_views::reference::{PLACEMENTS, RUNS, Reference, addon_name};
 
 use crate::flags::connection;
@@ -246,7 +246,7 @@ impl NameKind {
             .with_context(setting(&["--context", "--hub-context"], &[]).as_deref())
             .read()?;
         let list = async move {
-            let client = windlass_client::connect(config).await?;
+            let client = windlass_frontend::connect(config).await?;
             let mut names = BTreeSet::new();
             if prefix.is_empty() {
                 names.extend(self.fixed_words().iter().map(|it| (*it).to_owned()));

@@ -6,8 +6,8 @@ use serde_json::{Map, Value, json};
 use windlass_api::collections::CollectMap;
 use windlass_api::names::HUB_NAMESPACE;
 use windlass_api::{addon, crd, labels, runtime};
-use windlass_client::{Failure, stdio};
 use windlass_cluster::files;
+use windlass_frontend::{Failure, stdio};
 
 #[derive(clap::Args)]
 pub(crate) struct ConvertArgs {

@@ -1,8 +1,8 @@
 //! `windlass cordon`: keeps new placements off a cluster, and evicts nothing.
 
-use windlass_client::kubernetes::connect;
-use windlass_client::stdio::print_line;
-use windlass_client::{Failure, suggest};
+use windlass_frontend::kubernetes::connect;
+use windlass_frontend::stdio::print_line;
+use windlass_frontend::{Failure, suggest};
 use windlass_lifecycle::taint::cordon;
 
 use crate::flags::cluster;

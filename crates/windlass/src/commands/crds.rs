@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-use windlass_client::{Failure, stdio};
+use windlass_frontend::{Failure, stdio};
 
 use crate::crds::files;
 

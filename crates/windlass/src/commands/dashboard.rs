@@ -2,12 +2,12 @@
 
 use std::process::Stdio;
 
-use windlass_client::Failure;
-use windlass_client::kubernetes::connect;
-use windlass_client::stdio::print_line;
 use windlass_cluster::signals::shutdown_signal;
 use windlass_cluster::{ApiError, clock};
 use windlass_dashboard::Dashboard;
+use windlass_frontend::Failure;
+use windlass_frontend::kubernetes::connect;
+use windlass_frontend::stdio::print_line;
 
 use crate::exit::ExitError;
 use crate::flags::connection::ConnectionFlags;

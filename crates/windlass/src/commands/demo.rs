@@ -10,11 +10,11 @@ use clap::Parser;
 use clap::builder::FalseyValueParser;
 use kube::Client;
 use windlass_api::text;
-use windlass_client::Failure;
-use windlass_client::stdio::print_line;
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::signals::shutdown_signal;
 use windlass_cluster::{Writer, clock};
+use windlass_frontend::Failure;
+use windlass_frontend::stdio::print_line;
 use windlass_sim::Certificate;
 
 use self::step::StepWatcher;
@@ -60,7 +60,7 @@ pub(crate) async fn run(args: DemoArgs) -> Result<(), Failure> {
         let hub = clock::spawn("hub", windlass_hub::run(options, std::future::pending()));
         let played = async {
             let client =
-                windlass_client::connect(Files::from(&fleet.kubeconfig("hub")).read()?).await?;
+                windlass_frontend::connect(Files::from(&fleet.kubeconfig("hub")).read()?).await?;
             let (links, served) = dashboard::serve(client.clone(), filter).await?;
             let url = links.to("/");
             let served = clock::spawn("dashboard", served);

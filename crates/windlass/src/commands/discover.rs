@@ -5,8 +5,8 @@ use std::path::PathBuf;
 
 use clap::builder::NonEmptyStringValueParser;
 use windlass_api::{names, text};
-use windlass_client::Failure;
 use windlass_cluster::kubeconfig::Files;
+use windlass_frontend::Failure;
 use windlass_lifecycle::discover::once::{self, SourceRow};
 use windlass_lifecycle::discover::{
     CopiedValue, DiscoverMode, ProcessCredentials, Settings, SourceKind, SourceState, watch,

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use windlass_client::Failure;
+use windlass_frontend::Failure;
 use windlass_hub::preview::deletions::eviction::DataRequest;
 use windlass_lifecycle::drain::{self, DrainOptions};
 

@@ -4,8 +4,8 @@ use kube::Resource;
 use windlass_api::ObjectKey;
 use windlass_api::names::ADDON_PLACEMENT_PREFIX;
 use windlass_api::scoped::{Scope, Snapshot};
-use windlass_client::{Failure, history};
 use windlass_cluster::clock;
+use windlass_frontend::{Failure, history};
 use windlass_views::history::History;
 use windlass_views::naming::{fleet_name, placement_text};
 

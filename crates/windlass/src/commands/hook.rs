@@ -10,10 +10,10 @@ use k8s_openapi::api::core::v1::Pod;
 use kube::Api;
 use kube::api::{ApiResource, DynamicObject};
 use windlass_api::names::HUB_NAMESPACE;
-use windlass_client::kubernetes::{ApiErrorContext, wait};
-use windlass_client::stdio::print_line;
-use windlass_client::{Failure, objects};
 use windlass_cluster::{Writer, clock};
+use windlass_frontend::kubernetes::{ApiErrorContext, wait};
+use windlass_frontend::stdio::print_line;
+use windlass_frontend::{Failure, objects};
 use windlass_hub::installed;
 
 use self::finalizers::SuccessorHub;

@@ -2,9 +2,9 @@
 
 use futures::FutureExt;
 use futures::future::BoxFuture;
-use windlass_client::Failure;
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::signals::shutdown_signal;
+use windlass_frontend::Failure;
 
 pub(crate) use crate::serve::hub::HubArgs;
 use crate::serve::hub::options;

@@ -1,6 +1,6 @@
 //! `windlass join`: adds a cluster to the fleet.
 
-use windlass_client::Failure;
+use windlass_frontend::Failure;
 
 pub(crate) use crate::flags::join::JoinArgs;
 use crate::flags::join::join;

@@ -4,7 +4,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use clap::builder::NonEmptyStringValueParser;
-use windlass_client::Failure;
+use windlass_frontend::Failure;
 use windlass_hub::preview::deletions::eviction::DataRequest;
 use windlass_lifecycle::leave::{self, LeaveOptions};
 

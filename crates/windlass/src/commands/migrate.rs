@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use windlass_api::member::Identity;
-use windlass_client::Failure;
+use windlass_frontend::Failure;
 use windlass_lifecycle::migrate::{self, MigrateOptions, MigrationMode};
 
 use crate::flags::connection::{HubConnectionFlags, MemberConnectionFlags};

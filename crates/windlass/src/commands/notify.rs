@@ -3,8 +3,8 @@
 use windlass_api::class::PlacementClass;
 use windlass_api::names::HUB_NAMESPACE;
 use windlass_api::text;
-use windlass_client::kubernetes::{ApiErrorContext, connect};
-use windlass_client::{Failure, suggest};
+use windlass_frontend::kubernetes::{ApiErrorContext, connect};
+use windlass_frontend::{Failure, suggest};
 use windlass_hub::trial::{ReceiverTestResult, test_receivers};
 use windlass_views::table;
 

@@ -2,8 +2,8 @@
 
 use std::path::PathBuf;
 
-use windlass_client::Failure;
 use windlass_cluster::signals::shutdown_signal;
+use windlass_frontend::Failure;
 use windlass_operator::OperatorOptions;
 
 use crate::serve::election;

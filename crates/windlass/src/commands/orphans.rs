@@ -7,10 +7,10 @@ use std::time::Duration;
 
 use serde::Serialize;
 use windlass_api::Time;
-use windlass_client::member_credentials::Credentials;
-use windlass_client::stdio::print_line;
-use windlass_client::{Failure, suggest};
 use windlass_cluster::clock;
+use windlass_frontend::member_credentials::Credentials;
+use windlass_frontend::stdio::print_line;
+use windlass_frontend::{Failure, suggest};
 use windlass_lifecycle::orphans::{
     COMMAND, FIELD_MANAGER, Orphan, OrphanOptions, OrphanSearch, StaleBinding, UncheckedCluster,
     adopt, delete, find, read_members,

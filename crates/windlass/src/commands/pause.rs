@@ -5,9 +5,9 @@ use windlass_api::ObjectKey;
 use windlass_api::decisions::{Pause, by_user_suffix};
 use windlass_api::member::MemberCluster;
 use windlass_api::registry::keys;
-use windlass_client::stdio::print_line;
-use windlass_client::{Failure, decisions, suggest};
 use windlass_cluster::Writer;
+use windlass_frontend::stdio::print_line;
+use windlass_frontend::{Failure, decisions, suggest};
 use windlass_views::table::line;
 
 use crate::flags::pausable::{self, Pausable};

@@ -4,11 +4,11 @@
 use std::time::Duration;
 
 use windlass_api::ObjectKey;
-use windlass_client::Failure;
-use windlass_client::member_clusters::Members;
-use windlass_client::member_credentials::Credentials;
-use windlass_client::stdio::print_line;
 use windlass_cluster::clock;
+use windlass_frontend::Failure;
+use windlass_frontend::member_clusters::Members;
+use windlass_frontend::member_credentials::Credentials;
+use windlass_frontend::stdio::print_line;
 use windlass_lifecycle::recover::{BindingSelection, FIELD_MANAGER, KeptVersions};
 use windlass_plan::selection::rules::ApiFilter;
 

@@ -7,12 +7,12 @@ use windlass_api::registry::{condition_types, keys};
 use windlass_api::run::TaskType;
 use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_api::{ObjectKey, text};
-use windlass_client::rollback::{
+use windlass_cluster::Writer;
+use windlass_frontend::rollback::{
     Request, Rollback, UnderWay, create, find_version, plan, rolling, version_notes,
 };
-use windlass_client::stdio::print_line;
-use windlass_client::{Failure, decisions, runs};
-use windlass_cluster::Writer;
+use windlass_frontend::stdio::print_line;
+use windlass_frontend::{Failure, decisions, runs};
 use windlass_status::conditions;
 use windlass_status::runs::find_custom_condition;
 use windlass_views::run::state::{Phase, TaskState};

@@ -12,8 +12,8 @@ use std::time::Duration;
 
 use windlass_api::ObjectKey;
 use windlass_api::decisions::SkippableGate;
-use windlass_client::Failure;
 use windlass_cluster::clock;
+use windlass_frontend::Failure;
 use windlass_plan::owner::placement_of_run;
 use windlass_views::run::{text, view};
 

@@ -13,8 +13,8 @@
 use std::path::PathBuf;
 use std::time::Duration;
 
-use windlass_client::Failure;
-use windlass_client::stdio::print_line;
+use windlass_frontend::Failure;
+use windlass_frontend::stdio::print_line;
 use windlass_sim::Certificate;
 
 use crate::simulated::{SimulatedFleet, create_kubeconfig_folder, join_all, raise_open_file_limit};

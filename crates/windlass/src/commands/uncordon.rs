@@ -1,7 +1,7 @@
 //! `windlass uncordon`: removes the taint that `windlass cordon` or `windlass drain` has set.
 
-use windlass_client::Failure;
-use windlass_client::kubernetes::connect;
+use windlass_frontend::Failure;
+use windlass_frontend::kubernetes::connect;
 use windlass_lifecycle::taint::uncordon;
 
 use crate::flags::cluster;

@@ -2,7 +2,7 @@
 
 use futures::TryStreamExt;
 use futures::stream::FuturesUnordered;
-use windlass_client::{Failure, lease, stdio};
+use windlass_frontend::{Failure, lease, stdio};
 
 use crate::flags::app::AppName;
 use crate::flags::connection::ConnectionFlags;

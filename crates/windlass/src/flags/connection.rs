@@ -4,9 +4,9 @@ use std::path::{Path, PathBuf};
 
 use clap::builder::NonEmptyStringValueParser;
 use kube::Client;
-use windlass_client::Failure;
 use windlass_cluster::Writer;
 use windlass_cluster::kubeconfig::Files;
+use windlass_frontend::Failure;
 
 use crate::exit::ExitError;
 
@@ -27,7 +27,7 @@ impl ConnectionFlags {
     }
 
     pub(crate) async fn client(&self) -> Result<Client, Failure> {
-        windlass_client::connect(self.files().read()?).await
+        windlass_frontend::connect(self.files().read()?).await
     }
 
     /// Connects without checking that the server is a hub, because the user may lack the rights for that check.

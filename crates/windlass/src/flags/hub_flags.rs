@@ -1,7 +1,7 @@
 //! Finds the flags that chose the hub, so that suggested commands can repeat them.
 
 use clap::ArgMatches;
-use windlass_client::suggest::set_flags;
+use windlass_frontend::suggest::set_flags;
 
 pub(crate) fn remember(matches: &ArgMatches) {
     set_flags(format_hub_flags(

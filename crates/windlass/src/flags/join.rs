@@ -9,7 +9,7 @@ pub(crate) mod unattended;
 use std::time::Duration;
 
 use windlass_api::names;
-use windlass_client::Failure;
+use windlass_frontend::Failure;
 use windlass_lifecycle::join::{JoinOptions, Verbosity, join_with_kubeconfigs};
 
 use self::address::AddressFlags;

@@ -3,9 +3,9 @@
 use std::path::{Path, PathBuf};
 
 use kube::config::Kubeconfig;
-use windlass_client::Failure;
-use windlass_client::member_credentials::{Credentials, PLACEHOLDER};
 use windlass_cluster::kubeconfig::Files;
+use windlass_frontend::Failure;
+use windlass_frontend::member_credentials::{Credentials, PLACEHOLDER};
 
 use super::connection::{kubeconfig_files, member_kubeconfig_files};
 use super::hub_flags::shell_quote;

@@ -1,6 +1,6 @@
 //! The flags that choose a hub and a namespace on it.
 
-use windlass_client::suggest;
+use windlass_frontend::suggest;
 
 use super::connection::ConnectionFlags;
 

@@ -4,8 +4,8 @@ use kube::Api;
 use windlass_api::ObjectKey;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::Placement;
-use windlass_client::{Failure, api_failure, objects, suggest};
 use windlass_cluster::Writer;
+use windlass_frontend::{Failure, api_failure, objects, suggest};
 
 use super::app::is_visible;
 use super::cluster;

@@ -1,9 +1,9 @@
 //! The argument of commands that read the placement of an app, or decide about it.
 
 use windlass_api::scoped::Placement;
-use windlass_client::runs::refused;
-use windlass_client::{Failure, objects};
 use windlass_cluster::{ApiError, Writer};
+use windlass_frontend::runs::refused;
+use windlass_frontend::{Failure, objects};
 use windlass_hub::caches::scoped::api_in;
 
 use super::app::{self, AppName};

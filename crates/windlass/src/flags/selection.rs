@@ -1,7 +1,7 @@
 //! The flags that limit what can be placed. The hub and the previews share them. Few users need
 //! them, so the short help leaves them out.
 
-use windlass_client::Failure;
+use windlass_frontend::Failure;
 use windlass_plan::selection::rules::ApiFilter;
 use windlass_render::Confinement;
 

@@ -9,7 +9,7 @@ use windlass_api::backoff;
 use windlass_api::class::GateReason;
 use windlass_api::registry::reasons;
 use windlass_api::scoped::Placement;
-use windlass_client::Failure;
+use windlass_frontend::Failure;
 use windlass_hub::preview::{Proposal, tenant};
 
 use super::namespaces::NeededNamespaces;

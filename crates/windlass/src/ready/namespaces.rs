@@ -6,8 +6,8 @@ use k8s_openapi::api::core::v1::Namespace;
 use kube::{Api, Client};
 use windlass_api::addon::Addon;
 use windlass_api::scoped::{Placement, Scope};
-use windlass_client::objects;
 use windlass_cluster::ApiError;
+use windlass_frontend::objects;
 use windlass_render::ObjectId;
 use windlass_status::health::is_custom;
 

@@ -8,9 +8,9 @@ use clap::ArgAction;
 use futures::FutureExt;
 use futures::future::BoxFuture;
 use tokio::net::TcpListener;
-use windlass_client::Failure;
 use windlass_cluster::kubeconfig::Files;
 use windlass_dashboard::{Dashboard, DashboardLinks};
+use windlass_frontend::Failure;
 use windlass_plan::selection::rules::ApiFilter;
 
 use super::listen::{self, ListenAddress};

@@ -2,8 +2,8 @@
 
 use std::time::Duration;
 
-use windlass_client::Failure;
 use windlass_cluster::lease::step::Timing;
+use windlass_frontend::Failure;
 
 use crate::flags::values;
 

@@ -10,8 +10,8 @@ use tracing_subscriber::EnvFilter;
 use tracing_subscriber::fmt::format::{JsonFields, Writer};
 use tracing_subscriber::fmt::{FmtContext, FormatEvent, FormattedFields};
 use tracing_subscriber::registry::LookupSpan;
-use windlass_client::{Failure, stdio};
 use windlass_cluster::clock;
+use windlass_frontend::{Failure, stdio};
 
 /// Quiets the HTTP libraries. Conditions, events and metrics already report an unreachable cluster; kube's client would
 /// log an error for each attempt.

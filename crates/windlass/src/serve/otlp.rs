@@ -4,7 +4,7 @@
 mod exporter;
 
 use url::Url;
-use windlass_client::Failure;
+use windlass_frontend::Failure;
 
 /// Exports traces until the result is dropped.
 #[cfg(feature = "otlp")]

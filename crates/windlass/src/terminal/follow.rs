@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use tokio::sync::watch;
-use windlass_client::Failure;
+use windlass_frontend::Failure;
 
 use super::screen::Screen;
 

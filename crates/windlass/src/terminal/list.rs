@@ -6,8 +6,8 @@ use serde::Serialize;
 use serde_json::{Value, json};
 use windlass_api::ObjectKey;
 use windlass_api::scoped::Scope;
-use windlass_client::Failure;
 use windlass_cluster::Unreadable;
+use windlass_frontend::Failure;
 use windlass_views::naming;
 use windlass_views::table::line;
 

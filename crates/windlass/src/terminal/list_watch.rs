@@ -14,12 +14,12 @@ use serde_json::Value;
 use windlass_api::collections::StableSort;
 use windlass_api::scoped::Scope;
 use windlass_api::{ObjectKey, text};
-use windlass_client::Failure;
-use windlass_client::kubernetes::ApiErrorContext;
-use windlass_client::stdio::{self, PipeState};
 use windlass_cluster::cache::once;
 use windlass_cluster::client::dynamic_api;
 use windlass_cluster::{ApiError, clock};
+use windlass_frontend::Failure;
+use windlass_frontend::kubernetes::ApiErrorContext;
+use windlass_frontend::stdio::{self, PipeState};
 use windlass_views::table::{cells, table};
 
 use super::follow;

@@ -1,7 +1,7 @@
 //! The formats of `--output`.
 
 use serde::Serialize;
-use windlass_client::{Failure, stdio};
+use windlass_frontend::{Failure, stdio};
 
 /// Output format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, clap::ValueEnum)]

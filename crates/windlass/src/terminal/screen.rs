@@ -4,8 +4,8 @@ use std::io::IsTerminal;
 
 use jiff::Timestamp;
 use windlass_api::text;
-use windlass_client::Failure;
-use windlass_client::stdio::{self, PipeState};
+use windlass_frontend::Failure;
+use windlass_frontend::stdio::{self, PipeState};
 
 use super::output::{self, Output};
 

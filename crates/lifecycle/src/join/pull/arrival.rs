@@ -13,10 +13,10 @@ use windlass_api::member::MemberCluster;
 use windlass_api::names::{self, AGENT, HUB_NAMESPACE};
 use windlass_api::pull::{InternalMemberCluster, InternalMemberClusterStatus};
 use windlass_api::registry::{condition_types, reasons};
-use windlass_client::kubernetes::{ApiErrorContext, wait};
-use windlass_client::{Failure, api_failure, suggest};
 use windlass_cluster::client::dynamic_api;
 use windlass_cluster::{ApiError, Writer, clock};
+use windlass_frontend::kubernetes::{ApiErrorContext, wait};
+use windlass_frontend::{Failure, api_failure, suggest};
 use windlass_plan::works::agent::AgentKind;
 
 use super::AgentInstallRequest;

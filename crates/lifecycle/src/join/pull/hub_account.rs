@@ -8,9 +8,9 @@ use kube::api::DynamicObject;
 use serde_json::{Value, json};
 use windlass_api::names::{AGENT, AGENTS_NAMESPACE, HUB_NAMESPACE, SERVICE_ACCOUNT};
 use windlass_api::registry::keys;
-use windlass_client::kubernetes::{ApiErrorContext, resource_of, wait};
-use windlass_client::{Failure, api_failure, suggest};
 use windlass_cluster::{ApiError, Propagation, Writer, clock};
+use windlass_frontend::kubernetes::{ApiErrorContext, resource_of, wait};
+use windlass_frontend::{Failure, api_failure, suggest};
 use windlass_hub::members::pull::account;
 use windlass_member::{credentials, lifetime, token_secrets};
 

@@ -9,10 +9,10 @@ use serde_json::{Value, json};
 use windlass_api::collections::CollectMap;
 use windlass_api::names::{AGENT, AGENTS_NAMESPACE};
 use windlass_api::registry::keys;
-use windlass_client::Failure;
-use windlass_client::kubernetes::wait;
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{ApiError, clock, parse_stored_kubeconfig};
+use windlass_frontend::Failure;
+use windlass_frontend::kubernetes::wait;
 use windlass_member::credentials::{self, Endpoint};
 
 use super::super::{address, endpoint};
@@ -127,7 +127,7 @@ impl HubAddress {
             );
         }
         let client =
-            windlass_client::connect(parse_stored_kubeconfig(kubeconfig.as_bytes())?).await?;
+            windlass_frontend::connect(parse_stored_kubeconfig(kubeconfig.as_bytes())?).await?;
         if !self.is_own && !address::accepts_connections(&self.endpoint).await {
             request.print(&format!(
                 "warning: this machine can't reach {server}, so the agent's credentials are untested"

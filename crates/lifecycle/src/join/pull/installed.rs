@@ -13,11 +13,11 @@ use windlass_api::member::MemberCluster;
 use windlass_api::names::{AGENT, GUARD, HUB_NAMESPACE};
 use windlass_api::registry::keys;
 use windlass_api::registry::keys::{HUB_UID, WORK_COPY};
-use windlass_client::Failure;
-use windlass_client::kubernetes::ApiErrorContext;
-use windlass_client::stdio::print_line;
 use windlass_cluster::kubeconfig::Files;
 use windlass_cluster::{ApiError, Propagation, Writer};
+use windlass_frontend::Failure;
+use windlass_frontend::kubernetes::ApiErrorContext;
+use windlass_frontend::stdio::print_line;
 use windlass_plan::works::agent::AgentKind;
 
 use super::super::FIELD_MANAGER;
@@ -145,7 +145,7 @@ pub(crate) async fn uninstall_if_ours(
     name: &str,
 ) -> Result<bool, Failure> {
     let member = &Writer::new(
-        windlass_client::connect(member.read()?).await?,
+        windlass_frontend::connect(member.read()?).await?,
         FIELD_MANAGER,
     );
     let (record, hub_uid) = (AgentOwner::read(member).await?, fleet::hub_uid(hub).await?);

@@ -8,10 +8,10 @@ use kube::core::ApiResource;
 use serde_json::{Value, json};
 use windlass_api::member::MemberCluster;
 use windlass_api::names::HUB_NAMESPACE;
-use windlass_client::Failure;
-use windlass_client::kubernetes::ApiErrorContext;
 use windlass_cluster::client::dynamic_api;
 use windlass_cluster::{ApiError, Writer};
+use windlass_frontend::Failure;
+use windlass_frontend::kubernetes::ApiErrorContext;
 use windlass_plan::works::agent::DeliveryKind;
 
 use super::super::identity::second_name_error;

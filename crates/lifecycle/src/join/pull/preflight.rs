@@ -9,9 +9,9 @@ use kube::core::ApiResource;
 use serde_json::Value;
 use windlass_api::names::{AGENTS_NAMESPACE, HUB_NAMESPACE};
 use windlass_api::{CLUSTER_GROUP, PLACEMENT_GROUP};
-use windlass_client::Failure;
-use windlass_client::kubernetes::is_denied;
 use windlass_cluster::{ApiError, Writer};
+use windlass_frontend::Failure;
+use windlass_frontend::kubernetes::is_denied;
 
 use super::AgentInstallRequest;
 use super::manifests::{RBAC, cluster_role};

@@ -4,9 +4,9 @@ use kube::ResourceExt;
 use kube::core::DynamicObject;
 use serde_json::{Value, json};
 use windlass_api::registry::keys;
-use windlass_client::Failure;
-use windlass_client::kubernetes::{ApiErrorContext, resource_of};
 use windlass_cluster::{Writer, files};
+use windlass_frontend::Failure;
+use windlass_frontend::kubernetes::{ApiErrorContext, resource_of};
 
 const APP: &str = include_str!("../../../../../docs/examples/app.yaml");
 const PLACEMENT: &str = include_str!("../../../../../docs/examples/placement.yaml");

@@ -12,8 +12,8 @@ use axum::routing::get;
 use axum::{Json, Router};
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
-use windlass_client::Failure;
 use windlass_cluster::clock;
+use windlass_frontend::Failure;
 use windlass_sim::Server;
 
 use super::app::FAULTY_IMAGE;

@@ -3,7 +3,7 @@
 use serde_json::Value;
 use similar::TextDiff;
 use windlass_api::placement::PatchDetail;
-use windlass_client::comparison::Compared;
+use windlass_frontend::comparison::Compared;
 use windlass_member::diff::between;
 use windlass_member::preview::ObjectPreview;
 use windlass_render::manifest::ManifestId;

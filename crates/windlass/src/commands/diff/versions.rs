@@ -2,10 +2,10 @@
 
 use kube::Client;
 use windlass_api::{ObjectKey, text};
-use windlass_client::kubernetes::ApiErrorContext;
-use windlass_client::version_diff::{differing_objects, list_versions, read_content};
-use windlass_client::{Failure, api_failure};
 use windlass_cluster::ApiError;
+use windlass_frontend::kubernetes::ApiErrorContext;
+use windlass_frontend::version_diff::{differing_objects, list_versions, read_content};
+use windlass_frontend::{Failure, api_failure};
 use windlass_plan::selection::rules::ApiFilter;
 use windlass_plan::snapshots::{Group, Groups};
 

@@ -10,11 +10,11 @@ use windlass_api::overrides::{ClusterResourceOverride, ResourceOverride};
 use windlass_api::registry::keys;
 use windlass_api::scoped::{Binding, Placement, Scope, UpdateRun};
 use windlass_api::{ObjectKey, finalizers, labels};
-use windlass_client::kubernetes::{ApiErrorContext, wait};
-use windlass_client::stdio::print_line;
-use windlass_client::{Failure, objects};
 use windlass_cluster::cache::once;
 use windlass_cluster::{ApiError, Propagation, Writer, clock};
+use windlass_frontend::kubernetes::{ApiErrorContext, wait};
+use windlass_frontend::stdio::print_line;
+use windlass_frontend::{Failure, objects};
 
 use super::{POLL_INTERVAL, TIMEOUT};
 use crate::terminal::list_watch::kinds_to_watch;

@@ -15,10 +15,10 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Map, Value};
 use windlass_api::names::HUB_NAMESPACE;
 use windlass_api::registry::keys;
-use windlass_client::kubernetes::{ApiErrorContext, update};
-use windlass_client::stdio::print_line;
-use windlass_client::{Failure, objects};
 use windlass_cluster::{Propagation, Writer};
+use windlass_frontend::kubernetes::{ApiErrorContext, update};
+use windlass_frontend::stdio::print_line;
+use windlass_frontend::{Failure, objects};
 use windlass_hub::run::KUBEFLEET_LEASE;
 
 use super::{HUB, poll, wait_for_end_of_pods};

@@ -7,9 +7,9 @@ use serde_json::Value;
 use windlass_api::class::{GateCondition, GateReason, class_of};
 use windlass_api::scoped::Placement;
 use windlass_api::{Condition, ObjectKey};
-use windlass_client::kubernetes::wait;
-use windlass_client::{Failure, objects};
 use windlass_cluster::clock;
+use windlass_frontend::kubernetes::wait;
+use windlass_frontend::{Failure, objects};
 use windlass_gates::dependencies::check_names as check_dependency_names;
 use windlass_status::conditions::find;
 

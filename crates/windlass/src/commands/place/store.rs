@@ -20,11 +20,11 @@ use windlass_api::registry::keys::APP;
 use windlass_api::scoped::Placement;
 use windlass_api::version::SIGNATURE_KEYS;
 use windlass_api::{PLACEMENT_GROUP, STORAGE_VERSION};
-use windlass_client::{Failure, api_failure, objects};
 use windlass_cluster::cache::once;
 use windlass_cluster::client::dynamic_api;
 use windlass_cluster::retry::ConflictRetry;
 use windlass_cluster::{ApiError, Propagation, Writer};
+use windlass_frontend::{Failure, api_failure, objects};
 use windlass_hub::caches::scoped::api_in;
 use windlass_views::naming::placement_text;
 

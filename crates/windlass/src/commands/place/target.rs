@@ -3,8 +3,8 @@
 use kube::{Client, ResourceExt};
 use windlass_api::ObjectKey;
 use windlass_api::scoped::Placement;
-use windlass_client::kubernetes::ApiErrorContext;
-use windlass_client::{Failure, suggest};
+use windlass_frontend::kubernetes::ApiErrorContext;
+use windlass_frontend::{Failure, suggest};
 
 use crate::app::version::envelope_list_of;
 use crate::flags::app::AppName;

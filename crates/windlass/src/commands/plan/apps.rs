@@ -11,13 +11,13 @@ use windlass_api::addon::Addon;
 use windlass_api::names::ADDON_PLACEMENT_PREFIX;
 use windlass_api::registry::keys;
 use windlass_api::{ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION};
-use windlass_client::kubernetes::ApiErrorContext;
-use windlass_client::objects::existing;
-use windlass_client::plan::proposal::{is_placement, key_of_manifest};
-use windlass_client::plan::review::is_app_object;
-use windlass_client::{Failure, suggest};
 use windlass_cluster::ApiError;
 use windlass_cluster::error::none_if_refused_or_missing;
+use windlass_frontend::kubernetes::ApiErrorContext;
+use windlass_frontend::objects::existing;
+use windlass_frontend::plan::proposal::{is_placement, key_of_manifest};
+use windlass_frontend::plan::review::is_app_object;
+use windlass_frontend::{Failure, suggest};
 use windlass_render::ObjectId;
 use windlass_render::app_overrides::is_override;
 

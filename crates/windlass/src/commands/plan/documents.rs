@@ -2,10 +2,10 @@
 
 use serde_json::{Value, json};
 use windlass_addons::manifests::check_identity_fields;
-use windlass_client::Failure;
-use windlass_client::plan::proposal::is_placement;
-use windlass_client::plan::review::ProposedFiles;
 use windlass_cluster::files::located::LocatedManifest;
+use windlass_frontend::Failure;
+use windlass_frontend::plan::proposal::is_placement;
+use windlass_frontend::plan::review::ProposedFiles;
 
 use crate::app::mistakes::{Mistakes, first_few, located, warn};
 use crate::plans::Format;

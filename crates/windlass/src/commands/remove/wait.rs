@@ -8,10 +8,10 @@ use windlass_aggregator::reachable::unreachable_since;
 use windlass_api::addon::Addon;
 use windlass_api::scoped::Binding;
 use windlass_api::text;
-use windlass_client::kubernetes::{ApiErrorContext, wait};
-use windlass_client::stdio::print_line;
-use windlass_client::{Failure, lease, objects, suggest};
 use windlass_cluster::{ApiError, clock};
+use windlass_frontend::kubernetes::{ApiErrorContext, wait};
+use windlass_frontend::stdio::print_line;
+use windlass_frontend::{Failure, lease, objects, suggest};
 use windlass_plan::planner::waiting::waiting;
 use windlass_views::table::line;
 

@@ -3,10 +3,10 @@
 use kube::{Api, ResourceExt};
 use windlass_api::ObjectKey;
 use windlass_api::scoped::{Placement, UpdateRun};
-use windlass_client::{Failure, objects, retry, rollback, runs};
 use windlass_cluster::Writer;
 use windlass_cluster::cache::once;
 use windlass_cluster::error::none_if_refused_or_missing;
+use windlass_frontend::{Failure, objects, retry, rollback, runs};
 use windlass_hub::caches::scoped::api_in;
 use windlass_views::reference::{PLACEMENTS, RUNS, addon_name};
 use windlass_views::run::{has_ended, view};

@@ -8,11 +8,11 @@ use std::io::IsTerminal;
 
 use kube::{Client, ResourceExt};
 use tokio::sync::watch;
-use windlass_client::kubernetes::connect;
-use windlass_client::member_clusters::no_cluster;
-use windlass_client::stdio::{self, PipeState};
-use windlass_client::{Failure, lease, suggest};
 use windlass_cluster::clock::now;
+use windlass_frontend::kubernetes::connect;
+use windlass_frontend::member_clusters::no_cluster;
+use windlass_frontend::stdio::{self, PipeState};
+use windlass_frontend::{Failure, lease, suggest};
 use windlass_views::fleet::{FleetQuery, FleetReport, FleetSubject, TextStyle};
 use windlass_views::table::line;
 

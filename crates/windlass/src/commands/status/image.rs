@@ -3,10 +3,10 @@
 use kube::{Client, Resource};
 use windlass_api::ObjectKey;
 use windlass_api::scoped::{Placement, Scope};
-use windlass_client::kubernetes::ApiErrorContext;
-use windlass_client::{Failure, lease};
 use windlass_cluster::cache::once::Found;
 use windlass_cluster::clock::now;
+use windlass_frontend::kubernetes::ApiErrorContext;
+use windlass_frontend::{Failure, lease};
 use windlass_plan::images::ImageQuery;
 use windlass_views::image_search::{ImageSearch, may_run};
 use windlass_views::naming::{AppNames, fleet_name};

@@ -5,11 +5,11 @@ use std::collections::BTreeMap;
 use kube::Client;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::{ObjectKey, text};
-use windlass_client::Failure;
-use windlass_client::kubernetes::{ApiErrorContext, scoped_apis};
-use windlass_client::objects::list_metadata;
 use windlass_cluster::cache::once::Found;
 use windlass_cluster::error::none_if_refused_or_missing;
+use windlass_frontend::Failure;
+use windlass_frontend::kubernetes::{ApiErrorContext, scoped_apis};
+use windlass_frontend::objects::list_metadata;
 use windlass_plan::owner::placement_of;
 
 /// Counts the bindings of each missing placement. `placements` are those of the namespace; an empty namespace means

@@ -7,8 +7,8 @@ use windlass_aggregator::reachable;
 use windlass_aggregator::readiness::Readiness;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::Placement;
-use windlass_client::objects;
 use windlass_cluster::cache::once;
+use windlass_frontend::objects;
 
 /// Marks the entries of unreachable clusters. Users who can't read the clusters see the statuses as they are.
 pub(crate) async fn mark_unreachable_clusters(client: &Client, placements: Vec<&mut Placement>) {

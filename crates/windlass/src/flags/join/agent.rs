@@ -4,7 +4,7 @@ use std::path::PathBuf;
 
 use clap::builder::NonEmptyStringValueParser;
 use windlass_api::names;
-use windlass_client::Failure;
+use windlass_frontend::Failure;
 use windlass_lifecycle::join::{AgentInstallOptions, DEFAULT_ACCOUNT};
 
 use super::address;

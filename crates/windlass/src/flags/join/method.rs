@@ -2,7 +2,7 @@
 
 use clap::builder::NonEmptyStringValueParser;
 use k8s_openapi::api::rbac::v1::Subject;
-use windlass_client::Failure;
+use windlass_frontend::Failure;
 use windlass_lifecycle::join::{AuthMethodOptions, ProviderSetting};
 
 use crate::exit::ExitError;

@@ -3,7 +3,7 @@
 use std::path::PathBuf;
 
 use clap::builder::NonEmptyStringValueParser;
-use windlass_client::Failure;
+use windlass_frontend::Failure;
 use windlass_lifecycle::join::{AgentInstallOptions, UnattendedOptions};
 
 use super::marks::ClusterMetadataFlags;

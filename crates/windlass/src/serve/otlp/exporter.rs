@@ -6,7 +6,7 @@ use opentelemetry_otlp::{SpanExporter, WithExportConfig};
 use opentelemetry_sdk::Resource;
 use opentelemetry_sdk::trace::SdkTracerProvider;
 use url::Url;
-use windlass_client::Failure;
+use windlass_frontend::Failure;
 
 /// How long a collector that is down can delay the end of the process.
 const FLUSH: Duration = Duration::from_secs(2);

@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
-use windlass_client::{Failure, suggest};
+use windlass_frontend::{Failure, suggest};
 use windlass_views::fleet::{FleetReport, TextStyle};
 
 use crate::terminal::output::Output;

@@ -15,10 +15,10 @@ use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Binding, Placement, Scope, UpdateRun};
 use windlass_api::text;
-use windlass_client::kubernetes::{ApiErrorContext, wait};
-use windlass_client::{Failure, api_failure, objects};
 use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_cluster::{ApiError, Cache};
+use windlass_frontend::kubernetes::{ApiErrorContext, wait};
+use windlass_frontend::{Failure, api_failure, objects};
 use windlass_hub::caches::scoped::{Scoped, api_in};
 use windlass_views::fleet::{FleetObjects, FleetQuery, FleetSubject};
 

@@ -3,7 +3,7 @@
 use kube::{Api, Client};
 use windlass_api::ObjectKey;
 use windlass_api::member::MemberCluster;
-use windlass_client::{Failure, objects};
+use windlass_frontend::{Failure, objects};
 use windlass_views::fleet::FleetSubject;
 
 use super::super::target::StatusTarget;
