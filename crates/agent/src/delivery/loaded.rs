@@ -7,7 +7,7 @@ use parking_lot::Mutex;
 use serde_json::json;
 use windlass_api::class::HealthRule;
 use windlass_api::collections::CollectMap;
-use windlass_health::Rules;
+use windlass_health_rules::Rules;
 use windlass_plan::works::agent::order::{AgentOrder, OrderId, Placed, Task, Version};
 use windlass_render::manifest::Manifest;
 use windlass_render::secret_values::first_with_references;

@@ -13,7 +13,7 @@ use windlass_api::scoped::{MetricCheck, UpdateRun, UpdateStrategy};
 use windlass_cluster::cache::OnChange;
 use windlass_cluster::{Cache, CacheSet, clock};
 use windlass_gates::{Class, Problem};
-use windlass_health::Rules;
+use windlass_health_rules::Rules;
 
 use super::scoped::ScopedCache;
 use super::{indexed_options, unindexed_options};

@@ -14,7 +14,7 @@ use std::sync::Arc;
 use windlass_api::ObjectKey;
 use windlass_api::class::{HealthRule, class_of};
 use windlass_api::scoped::{Binding, Placement};
-use windlass_health::Rules;
+use windlass_health_rules::Rules;
 use windlass_plan::binding_status::health_rules::{has_used_rules, hold};
 use windlass_plan::binding_status::report::Report;
 use windlass_render::availability::HealthRules;

@@ -24,7 +24,7 @@ use windlass_cluster::ApiError;
 use windlass_cluster::cache::once;
 use windlass_gates::dependencies::resolve;
 use windlass_gates::{Class, Problem};
-use windlass_health::Rules;
+use windlass_health_rules::Rules;
 use windlass_plan::overrides::version::Version;
 use windlass_plan::owner::placement_of_run;
 use windlass_plan::planner::bake::bake_time;
