@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::path::Path;
 
 use serde_json::json;
-use windlass_render::fields::{decode_base64_text, encode_base64};
+use windlass_objects::fields::{decode_base64_text, encode_base64};
 use windlass_tests::charts::{Chart, Helm, Web};
 use windlass_tests::pages::examples;
 use windlass_tests::place::{App, NAMESPACE, config_map, has_all};

@@ -22,7 +22,7 @@ const PURE: [&str; 10] = [
     "windlass-scheduler",
     "windlass-rollout",
     "windlass-gates",
-    "windlass-render",
+    "windlass-objects",
     "windlass-plan",
     "windlass-views",
 ];

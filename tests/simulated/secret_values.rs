@@ -1,8 +1,8 @@
 //! The values of placed Secrets are only in Secrets on the hub, and a missing one holds the delivery.
 
 use serde_json::{Value, json};
+use windlass_objects::fields::{decode_base64_text, encode_base64};
 use windlass_plan::selection::listed::digest;
-use windlass_render::fields::{decode_base64_text, encode_base64};
 use windlass_tests::agents::Agents;
 use windlass_tests::place::{App, NAMESPACE, config_map, has_all};
 use windlass_tests::programs::documents;

@@ -1,4 +1,4 @@
-//! A version that cuts a Service off from its Pods is not available. `crates/render/src/services/tests.rs` has the
+//! A version that cuts a Service off from its Pods is not available. `crates/objects/src/services/tests.rs` has the
 //! table of mismatches.
 
 use windlass_tests::agents::{Agents, Behaviour};

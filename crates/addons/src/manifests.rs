@@ -8,7 +8,7 @@
 //! | a CRD in `crds/` | placed with a mark (`crds_folder.rs`), and never as a hook. Helm doesn't print the `crd-install` hooks among the templates of Helm 2 charts |
 //! | a test hook | skipped silently |
 //! | any other hook | placed as a hook if the Addon asks for that; otherwise skipped and reported |
-//! | `helm.sh/resource-policy: keep` | placed with the annotation, which keeps the object on clusters (`windlass_render::deletion`) |
+//! | `helm.sh/resource-policy: keep` | placed with the annotation, which keeps the object on clusters (`windlass_objects::deletion`) |
 //! | the release's own Namespace | returned separately. The caller places that namespace anyway, and may need its labels (for example, for pod security) |
 //! | any other Namespace | placed |
 //! | an object without a name, or with only generateName unless it is a hook | an error, because a placement identifies objects by name |
@@ -36,7 +36,7 @@ use windlass_api::collections::CollectMap;
 use windlass_api::text;
 use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{files, yaml};
-use windlass_render::{ObjectId, chart_crds, is_cluster_scoped};
+use windlass_objects::{ObjectId, chart_crds, is_cluster_scoped};
 
 use crate::render_error::{RenderError, RenderFault};
 

@@ -29,8 +29,8 @@ use windlass_api::registry::keys;
 use windlass_api::registry::keys::ADDON_VOUCHED;
 use windlass_api::text::start_chars;
 use windlass_api::{PLACEMENT_GROUP, STORAGE_VERSION, addon};
-use windlass_render::fields::annotation;
-use windlass_render::{ObjectId, open};
+use windlass_objects::fields::annotation;
+use windlass_objects::{ObjectId, open};
 use windlass_status::Digest;
 
 use crate::render_error::{RenderError, RenderFault};

@@ -26,9 +26,9 @@ use windlass_api::addon::render::{
 };
 use windlass_api::registry::{keys, reasons};
 use windlass_api::text;
-use windlass_render::fields::unannotate;
-use windlass_render::generated::GeneratedFields;
-use windlass_render::variants::{Variant, VariantTable, belongs_to_variant};
+use windlass_objects::fields::unannotate;
+use windlass_objects::generated::GeneratedFields;
+use windlass_objects::variants::{Variant, VariantTable, belongs_to_variant};
 use windlass_status::Digest;
 
 use self::chart::PreparedChart;

@@ -44,9 +44,9 @@ use windlass_cluster::worker::{self, Next};
 use windlass_cluster::{ApiError, Cache, CacheOptions, Gate, Queue, Writer, clock};
 use windlass_member::watches::Wake;
 use windlass_member::{Member, MemberOptions};
+use windlass_objects::sync::{State, SyncedObjects};
 use windlass_plan::works::agent::report::AgentReport;
 use windlass_plan::works::names::placements_of;
-use windlass_render::sync::{State, SyncedObjects};
 
 use self::copies::LocalCopyStore;
 use self::loaded::{CompiledRulesCache, LoadedDesiredState};

@@ -19,11 +19,11 @@ use windlass_api::scoped::{
 use windlass_cluster::{Cache, clock};
 use windlass_frontend::objects::current;
 use windlass_hub::caches::scoped::Scoped;
+use windlass_objects::manifest::ManifestId;
 use windlass_plan::owner::placement_of_run;
 use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::selection::rules::ApiFilter;
 use windlass_plan::snapshots::Groups;
-use windlass_render::manifest::ManifestId;
 use windlass_status::runs::index_used;
 use windlass_views::log::Log;
 use windlass_views::naming::placement_text;

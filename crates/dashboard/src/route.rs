@@ -5,7 +5,7 @@ use std::fmt;
 use url::form_urlencoded::{self, Serializer};
 use windlass_api::ObjectKey;
 use windlass_api::names::is_object_name;
-use windlass_render::manifest::ManifestId;
+use windlass_objects::manifest::ManifestId;
 
 /// The number of rows that a long table shows at first. The page loads more when the user scrolls.
 const FIRST_ROWS: usize = 25;

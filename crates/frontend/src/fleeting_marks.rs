@@ -11,9 +11,9 @@ use windlass_api::{PLACEMENT_GROUP, STORAGE_VERSION, text};
 use windlass_cluster::client::dynamic_api;
 use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_cluster::{ApiError, Discovery};
+use windlass_objects::manifest::ManifestId;
 use windlass_plan::identifier::id_of;
 use windlass_plan::planner::status::selected_before;
-use windlass_render::manifest::ManifestId;
 
 /// How many marks a warning names.
 const NAMED: usize = 10;

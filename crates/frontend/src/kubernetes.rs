@@ -10,7 +10,7 @@ use kube::api::{Api, ApiResource, DynamicObject, GroupVersionKind};
 use windlass_api::scoped::Scope;
 use windlass_cluster::{ApiError, Discovery, Writer};
 use windlass_hub::caches::scoped::{Scoped, api_in};
-use windlass_render::manifest::ManifestId;
+use windlass_objects::manifest::ManifestId;
 
 use crate::{Failure, api_failure};
 

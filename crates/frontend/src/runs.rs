@@ -13,7 +13,7 @@ use windlass_cluster::cache::once;
 use windlass_cluster::retry::ConflictRetry;
 use windlass_cluster::{ApiError, Writer, clock};
 use windlass_hub::caches::scoped::api_in;
-use windlass_render::pointer;
+use windlass_objects::pointer;
 use windlass_status::conditions;
 use windlass_views::naming::run_text;
 use windlass_views::run::is_under_way;

@@ -11,11 +11,11 @@ use windlass_api::ObjectKey;
 use windlass_api::scoped::Snapshot;
 use windlass_cluster::ApiError;
 use windlass_hub::caches::scoped::api_in;
+use windlass_objects::manifest::{Manifest, ManifestId};
 use windlass_plan::content::{Content, hashes_of};
 use windlass_plan::render;
 use windlass_plan::selection::rules::ApiFilter;
 use windlass_plan::snapshots::{Group, Groups};
-use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_views::manifest::versions;
 
 use crate::objects;

@@ -6,7 +6,7 @@ use std::sync::Arc;
 use kube_core::DynamicObject;
 use serde_json::Value as Json;
 use windlass_api::text;
-use windlass_render::manifest::ManifestId;
+use windlass_objects::manifest::ManifestId;
 
 use crate::cost::{CostBudget, EvalError};
 use crate::functions;

@@ -3,10 +3,10 @@
 use kube_core::DynamicObject;
 use windlass_api::class::HealthRule;
 use windlass_api::text;
-use windlass_render::availability::{
+use windlass_objects::availability::{
     Availability, HealthRules, UNOBSERVED, is_status_generation_stale,
 };
-use windlass_render::manifest::ManifestId;
+use windlass_objects::manifest::ManifestId;
 
 use crate::cost::EvalError;
 use crate::evaluate::Evaluation;

@@ -7,8 +7,8 @@ mod patterns;
 mod rules;
 
 use serde_json::{Value, json};
-use windlass_render::availability::{Availability, HealthRules};
-use windlass_render::manifest::Manifest;
+use windlass_objects::availability::{Availability, HealthRules};
+use windlass_objects::manifest::Manifest;
 
 use crate::Rules;
 

@@ -21,11 +21,11 @@ use windlass_api::names::HUB_NAMESPACE;
 use windlass_api::{PLACEMENT_GROUP, STORAGE_VERSION, backoff};
 use windlass_cluster::error::{none_if_refused, none_if_refused_or_missing};
 use windlass_cluster::{ApiError, Cache, CacheOptions, Writer, clock};
+use windlass_objects::Confinement;
+use windlass_objects::confine::Privilege;
 use windlass_plan::selection::authors::{
     AuthorCheckState, CHECKED, CODE, EARLIER, NAME, record_entry,
 };
-use windlass_render::Confinement;
-use windlass_render::confine::Privilege;
 use windlass_status::digest::Digest;
 
 use crate::select::Resources;

@@ -13,6 +13,8 @@ use windlass_api::collections::StableSort;
 use windlass_api::raw::stored_size;
 use windlass_api::scoped::{Snapshot, SnapshotMeta};
 use windlass_cluster::{ApiError, Writer};
+use windlass_objects::manifest::{Manifest, ManifestId};
+use windlass_objects::secret_values::{SecretValues, has_references};
 use windlass_plan::catalog::{Catalog, Listed};
 use windlass_plan::content::{Content, hashes_of, sources_of};
 use windlass_plan::identifier::id_of;
@@ -23,8 +25,6 @@ use windlass_plan::render::Origin;
 use windlass_plan::selection::order;
 use windlass_plan::selection::rules::ApiFilter;
 use windlass_plan::snapshots::Group;
-use windlass_render::manifest::{Manifest, ManifestId};
-use windlass_render::secret_values::{SecretValues, has_references};
 
 use crate::caches::scoped::api_in;
 use crate::decisions::ReconcileDecision;

@@ -8,9 +8,9 @@ use kube::core::ApiResource;
 use windlass_api::ObjectKey;
 use windlass_cluster::error::none_if_refused;
 use windlass_cluster::{ApiError, Writer};
+use windlass_objects::deletion::has_keep_mark;
+use windlass_objects::manifest::ManifestId;
 use windlass_plan::catalog::{Catalog, Listed};
-use windlass_render::deletion::has_keep_mark;
-use windlass_render::manifest::ManifestId;
 
 /// The cached lookups of one placement.
 #[derive(Default)]

@@ -9,8 +9,8 @@ use dashmap::DashMap;
 use windlass_api::ObjectKey;
 use windlass_api::placement::ImageSet;
 use windlass_cluster::clock;
+use windlass_objects::manifest::Manifest;
 use windlass_plan::images::{Images, image_set_of_cluster, images_that_stay};
-use windlass_render::manifest::Manifest;
 use windlass_status::digest::Digest;
 
 /// How long a set is kept after its last delivery. The status has it long before.

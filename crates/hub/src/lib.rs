@@ -54,7 +54,7 @@
 //!   will contain. Selection uses them only when all of them contain it, so a render is rolled out whole, wherever the
 //!   hub dies. From there on it is a placement like any other. Several runs of Helm show which fields are generated,
 //!   and whether the chart only passes variables on (`crates/addons/src/release.rs`). All variants are in one snapshot,
-//!   and `crates/render` chooses a cluster's before it applies overrides.
+//!   and `crates/objects` chooses a cluster's before it applies overrides.
 //! - **Pull mode.** The hub caches the metadata of Works, and the parts of their statuses that report problems. It
 //!   writes a binding's status once per change, when the agent has answered. If that takes more than a few seconds, the
 //!   placement sees a status that exists only in memory (`awaited.rs`).

@@ -16,9 +16,9 @@ use windlass_api::{CLUSTER_GROUP, ObjectKey, PLACEMENT_GROUP};
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::worker::Next;
 use windlass_cluster::{ApiError, Discovery, Writer};
+use windlass_objects::manifest::{Manifest, ManifestId};
 use windlass_plan::binding_status::report;
 use windlass_plan::report_back::{ReportBackStatus, Reported};
-use windlass_render::manifest::{Manifest, ManifestId};
 use windlass_status::digest::Digest;
 
 use crate::select::Resources;

@@ -41,6 +41,8 @@ use windlass_api::placement::ResourceIdentifier;
 use windlass_api::scoped::Binding;
 use windlass_api::snapshot::ClusterDecision;
 use windlass_api::{Condition, text};
+use windlass_objects::config::with_checksums;
+use windlass_objects::{ObjectId, Placed};
 use windlass_plan::content::Content;
 use windlass_plan::identifier::identifier;
 use windlass_plan::overrides::resolved::placement_key;
@@ -55,8 +57,6 @@ use windlass_plan::render::Refusal;
 use windlass_plan::selection::error::SelectError;
 use windlass_plan::selection::outcome::Selection;
 use windlass_plan::selection::rules::ApiFilter;
-use windlass_render::config::with_checksums;
-use windlass_render::{ObjectId, Placed};
 use windlass_scheduler::{Obstacle, Schedule};
 use windlass_status::freshness::lag;
 
@@ -493,7 +493,7 @@ fn ineffective_overrides(live: &HubState, content: &Content, schedule: &Schedule
         .collect();
     let chosen = live.picture.clusters.iter().filter_map(|cluster| {
         let name = cluster.metadata.name.as_deref()?;
-        chosen.contains(name).then(|| windlass_render::Cluster {
+        chosen.contains(name).then(|| windlass_objects::Cluster {
             name,
             labels: cluster.labels(),
         })

@@ -1,5 +1,5 @@
 //! Reads and writes the Secrets that have the values of envelopes, snapshots and Works
-//! ([`windlass_render::secret_values`]). The Secret of an envelope or a snapshot is written before it, and deleted
+//! ([`windlass_objects::secret_values`]). The Secret of an envelope or a snapshot is written before it, and deleted
 //! before it, so no value outlives what refers to it. A Work owns its Secret instead.
 
 use std::sync::Arc;
@@ -15,11 +15,11 @@ use windlass_api::scoped::{Snapshot, SnapshotMeta};
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::error::none_if_refused;
 use windlass_cluster::{ApiError, Writer};
-use windlass_plan::snapshots::Group;
-use windlass_render::generated::own::OwnRenders;
-use windlass_render::secret_values::{
+use windlass_objects::generated::own::OwnRenders;
+use windlass_objects::secret_values::{
     SecretValues, ValuesSecret, conceal, has_references, values_digest,
 };
+use windlass_plan::snapshots::Group;
 
 const RENDERS_KEY: &str = "renders";
 

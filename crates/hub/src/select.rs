@@ -63,6 +63,7 @@ use windlass_api::collections::StableSort;
 use windlass_api::placement::{ResourceIdentifier, ResourceSelectorTerm};
 use windlass_api::registry::keys;
 use windlass_cluster::{ApiError, Change, Discovery, clock};
+use windlass_objects::manifest::ManifestId;
 use windlass_plan::selection::chosen::Meta;
 use windlass_plan::selection::error::SelectError;
 use windlass_plan::selection::interest::{Interests, Object};
@@ -70,7 +71,6 @@ use windlass_plan::selection::left_out::{LeftOut, Reason};
 use windlass_plan::selection::outcome::{Selection, hash_of};
 use windlass_plan::selection::rules::ApiFilter;
 use windlass_plan::selection::{listed, matcher, order, renders};
-use windlass_render::manifest::ManifestId;
 
 use self::divided::DivisionCache;
 use self::emptied::HeldEditKinds;

@@ -14,8 +14,8 @@ mod write;
 
 use serde_json::Value;
 use windlass_api::work::{AppliedResourceMeta, AppliedWork};
+use windlass_objects::manifest::{Manifest, ManifestId};
 use windlass_plan::selection::authored;
-use windlass_render::manifest::{Manifest, ManifestId};
 
 pub(crate) use self::check::check_selection;
 pub(crate) use self::read::{objects_from_manifests, reconstruct_objects};

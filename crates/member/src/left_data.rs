@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kube::ResourceExt;
 use windlass_api::registry::keys;
-use windlass_render::deletion::may_hold_data_without_claims;
-use windlass_render::manifest::ManifestId;
-use windlass_render::volumes::{VolumeOrClaim, is_volume};
+use windlass_objects::deletion::may_hold_data_without_claims;
+use windlass_objects::manifest::ManifestId;
+use windlass_objects::volumes::{VolumeOrClaim, is_volume};
 
 use crate::client::connection::MemberApiConnection;
 use crate::client::survey::{OwnerTraceDepth, trace_volume_owners};

@@ -1,7 +1,7 @@
 //! The apply engine for one cluster. The hub uses it to deliver in push mode, and components use it to apply their
 //! objects.
 //!
-//! [`Member::sync`] takes an [`Order`] and returns a [report](windlass_render::sync::Report). Before it deletes, it
+//! [`Member::sync`] takes an [`Order`] and returns a [report](windlass_objects::sync::Report). Before it deletes, it
 //! asks [`wants::Wants`]. A delivery does what is missing, in a sequence that survives a crash:
 //! create the AppliedWork, record the objects, apply them by waves, prune, record the digest, report. It skips objects
 //! that are up to date, so a settled cluster costs no request. Watches on the placed objects, filtered by a label,
@@ -35,12 +35,12 @@
 //!
 //! - **A cluster's properties, in both modes:** `properties`.
 //! - **The order of a removal; when an old workload goes first:** `removal/order.rs` and
-//!   `crates/hub/src/delivery/dependents.rs`; the table in `crates/render/src/succession.rs`.
+//!   `crates/hub/src/delivery/dependents.rs`; the table in `crates/objects/src/succession.rs`.
 //! - **Data that stays:** `removal/leave.rs` and `client/left_objects.rs`; its report: `left_data.rs`.
 //! - **When a new webhook fails open:** the tables in `rules/webhooks.rs` and `sync/webhooks.rs`.
-//! - **Restarts for a changed ConfigMap or Secret:** the checksum: `crates/render/src/config.rs`; who gets it:
+//! - **Restarts for a changed ConfigMap or Secret:** the checksum: `crates/objects/src/config.rs`; who gets it:
 //!   `crates/plan/src/planner/checksums.rs`; when: `sync/restarts.rs` and `crates/plan/src/works/restarts.rs`.
-//! - **When a crash counts; which Pod of a StatefulSet is deleted:** the tables in `crates/render/src/cause/crash.rs` and
+//! - **When a crash counts; which Pod of a StatefulSet is deleted:** the tables in `crates/objects/src/cause/crash.rs` and
 //!   `stuck.rs`; `sync/pods.rs`.
 //! - **When the tracking marks of Argo CD and Flux are removed:** the table in `sync/tracking.rs`.
 //! - **Which hub has a cluster:** `join/claim.rs`; how objects are orphaned: `removal/release.rs`.
@@ -56,7 +56,7 @@
 //! - **Dropped fields; keys in atomic maps; immutable fields:** the tables in `sync/update.rs` and
 //!   `rules/kept_keys.rs`; `sync/recreate.rs`.
 //! - **What counts as drift or as a difference:** `rules/changed_fields.rs`, `stamps.rs` and `ignored.rs`; which
-//!   objects a rule is for: `crates/render/src/ignore_rules.rs`; the requests and watches for it: `sync/dry_run.rs`,
+//!   objects a rule is for: `crates/objects/src/ignore_rules.rs`; the requests and watches for it: `sync/dry_run.rs`,
 //!   `watch/unmarked.rs`; the lists in a status: `crates/plan/src/binding_status/differences.rs`.
 
 mod client;
@@ -86,4 +86,4 @@ pub use member::{Member, MemberOptions};
 pub use removal::preview::{RemovalAction, RemovalPreview};
 pub use removal::remover::{Removal, failure_report};
 pub use sync::order::{Desired, Order};
-pub use windlass_render::manifest;
+pub use windlass_objects::manifest;

@@ -6,7 +6,7 @@ use kube::core::DynamicObject;
 use serde_json::Value;
 use windlass_api::ObjectKey;
 use windlass_cluster::Change;
-use windlass_render::manifest::ManifestId;
+use windlass_objects::manifest::ManifestId;
 
 /// The object `a`, without a namespace.
 pub(crate) fn id_for(api_version: &str, kind: &str) -> ManifestId {

@@ -9,13 +9,13 @@ use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use windlass_api::member::MemberCluster;
 use windlass_gates::{Class, Problem};
+use windlass_objects::manifest::Manifest;
 use windlass_plan::brake::Brake;
 use windlass_plan::content::{Content, hashes_of};
 use windlass_plan::planner::forecast::add_snapshots;
 use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::planner::plan;
 use windlass_plan::workloads::{Scale, Workloads};
-use windlass_render::manifest::Manifest;
 
 /// The hub's allocator. With glibc's, a plan for the large fleet takes about a third longer.
 #[global_allocator]

@@ -4,11 +4,11 @@ use std::collections::HashMap;
 use std::sync::Arc;
 
 use windlass_api::{ObjectKey, PLACEMENT_GROUP, class};
-use windlass_render::app_overrides::is_override;
-use windlass_render::chart_crds::may_be_minimum;
-use windlass_render::deletion::{holds_data, is_kept};
-use windlass_render::manifest::{Manifest, ManifestId};
-use windlass_render::{Part, Scope, refusal};
+use windlass_objects::app_overrides::is_override;
+use windlass_objects::chart_crds::may_be_minimum;
+use windlass_objects::deletion::{holds_data, is_kept};
+use windlass_objects::manifest::{Manifest, ManifestId};
+use windlass_objects::{Part, Scope, refusal};
 
 use crate::render;
 use crate::selection::rules::ApiFilter;

@@ -9,8 +9,8 @@ use windlass_api::placement::ResourceIdentifier;
 use windlass_api::registry::keys;
 use windlass_api::scoped::Snapshot;
 use windlass_migrate::snapshot::ResourceHashes;
-use windlass_render::manifest::{Manifest, Source};
-use windlass_render::secret_values::concealed_manifest;
+use windlass_objects::manifest::{Manifest, Source};
+use windlass_objects::secret_values::concealed_manifest;
 
 use crate::identifier::{id_of, identifier_in};
 use crate::selection::order;

@@ -1,12 +1,12 @@
 //! Whether a placement wants an object on a cluster. The hub asks every placement before it deletes the object
-//! ([`windlass_render::deletion`]).
+//! ([`windlass_objects::deletion`]).
 
 use std::collections::BTreeMap;
 
 use windlass_api::PLACEMENT_GROUP;
 use windlass_api::placement::{ResourceSelectorTerm, SelectionScope};
 use windlass_api::scoped::Placement;
-use windlass_render::manifest::ManifestId;
+use windlass_objects::manifest::ManifestId;
 
 use crate::selection::matcher::Choice;
 

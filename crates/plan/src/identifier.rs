@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 use windlass_api::placement::{EnvelopeIdentifier, ResourceIdentifier};
-use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_objects::manifest::{Manifest, ManifestId};
 
 /// The identifier of a manifest's object, as statuses show it.
 #[must_use]
@@ -40,7 +40,7 @@ pub fn id_of(object: &ResourceIdentifier) -> ManifestId {
 
 /// The identifier of a JSON object, as statuses show it.
 pub fn identifier_in(object: &Value) -> ResourceIdentifier {
-    let id = windlass_render::ObjectId::of(object);
+    let id = windlass_objects::ObjectId::of(object);
     ResourceIdentifier {
         group: Some(id.group.to_owned()).filter(|group| !group.is_empty()),
         version: id.version.to_owned(),

@@ -8,9 +8,9 @@ use std::fmt;
 use serde_json::{Value, json};
 use windlass_api::placement::ImageSet;
 use windlass_api::text;
-use windlass_render::app_overrides::is_override;
-use windlass_render::hooks::Hook;
-use windlass_render::manifest::Manifest;
+use windlass_objects::app_overrides::is_override;
+use windlass_objects::hooks::Hook;
+use windlass_objects::manifest::Manifest;
 use windlass_status::digest::Digest;
 
 pub use self::query::ImageQuery;

@@ -1,12 +1,12 @@
-//! The warnings that a cluster keeps a CRD although the chart's has more ([`windlass_render::chart_crds`]), or what can
-//! only go forward ([`windlass_render::forward`]).
+//! The warnings that a cluster keeps a CRD although the chart's has more ([`windlass_objects::chart_crds`]), or what can
+//! only go forward ([`windlass_objects::forward`]).
 
 use std::sync::Arc;
 
 use windlass_api::scoped::Binding;
 use windlass_api::text;
-use windlass_render::chart_crds::KeptCrd;
-use windlass_render::forward::KeptValue;
+use windlass_objects::chart_crds::KeptCrd;
+use windlass_objects::forward::KeptValue;
 
 use crate::conditions::clusters_by_message;
 

@@ -17,9 +17,9 @@ use windlass_api::member::MemberCluster;
 use windlass_api::placement::PlacementType;
 use windlass_api::registry::keys;
 use windlass_api::scoped::{Binding, Placement};
-use windlass_render::data::{AffectedVolumes, DataRecord};
-use windlass_render::deletion::{is_container, is_workload};
-use windlass_render::volumes::is_volume;
+use windlass_objects::data::{AffectedVolumes, DataRecord};
+use windlass_objects::deletion::{is_container, is_workload};
+use windlass_objects::volumes::is_volume;
 use windlass_status::defaults::placement_type;
 
 use crate::catalog::Catalog;

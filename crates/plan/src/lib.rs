@@ -21,7 +21,7 @@
 //!   (`planner/other_clusters.rs`).
 //! - **Apps from files.** `windlass place` packs objects as an Addon's render is packed. The list of their envelopes is
 //!   a selector of the placement, so one write switches to the next version (`selection/listed.rs`). The envelopes
-//!   also hold the app's own overrides (`crates/render/src/app_overrides.rs`). Its Secrets can come from the hub
+//!   also hold the app's own overrides (`crates/objects/src/app_overrides.rs`). Its Secrets can come from the hub
 //!   (`selection/app_secrets.rs`).
 //!
 //! # Works
@@ -59,7 +59,7 @@
 //!   `crates/scheduler/src/division.rs`; the table in `planner/division.rs`.
 //! - **When a placement is `Ready`:** the table in `planner/readiness.rs`; its conditions:
 //!   `crates/aggregator/src/readiness.rs`.
-//! - **The status of a binding:** `binding_status`; of its objects: `crates/render/src/report.rs`.
+//! - **The status of a binding:** `binding_status`; of its objects: `crates/objects/src/report.rs`.
 //! - **What a cluster runs, with its images:** the table in `binding_status/workloads.rs`; once per version:
 //!   `planner/version_statuses.rs`.
 //! - **Whose envelopes may have Roles and quotas:** `deploy/guard-rails/envelope-authors.yaml`; the table in

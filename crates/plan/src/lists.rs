@@ -11,7 +11,7 @@ use windlass_api::raw::stored_size;
 use windlass_api::registry::condition_types;
 use windlass_api::registry::condition_types::STATUS_REPORTED_BACK;
 use windlass_api::text::{count, cut, cut_counted, fit_middle, shortened};
-use windlass_render::manifest::ManifestId;
+use windlass_objects::manifest::ManifestId;
 
 use crate::identifier::identifier_of;
 use crate::omission::{self, DiffOmissionReason};

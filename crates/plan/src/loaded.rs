@@ -6,9 +6,9 @@ use std::sync::Arc;
 
 use windlass_api::ObjectKey;
 use windlass_api::scoped::Binding;
-use windlass_render::cluster_rules::ClusterRules;
-use windlass_render::manifest::Manifest;
-use windlass_render::{Cluster, Confinement, hooks};
+use windlass_objects::cluster_rules::ClusterRules;
+use windlass_objects::manifest::Manifest;
+use windlass_objects::{Cluster, Confinement, hooks};
 use windlass_status::assignment::Assignment;
 
 use crate::content::Content;

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use windlass_api::raw::stored_size;
-use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_objects::manifest::{Manifest, ManifestId};
 
 /// Size of a part above which nothing is added to it, in bytes of JSON.
 pub(crate) const PART_LIMIT: usize = 800 * 1024;

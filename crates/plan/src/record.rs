@@ -3,7 +3,7 @@
 //! The table below is the schema: each row has a key, a type and an annotation. No other code reads or writes these
 //! annotations. `values` has the stored form of each type, and says what a value means that can't be read.
 //!
-//! Delivery reports what holds data in another annotation, which belongs to [`windlass_render::data::DataRecord`].
+//! Delivery reports what holds data in another annotation, which belongs to [`windlass_objects::data::DataRecord`].
 
 #[cfg(test)]
 mod tests;

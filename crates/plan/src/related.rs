@@ -16,9 +16,9 @@ use serde_json::{Value, json};
 use windlass_api::registry::{condition_types, keys};
 use windlass_api::scoped::{Binding, Snapshot, SnapshotMeta};
 use windlass_api::{labels, text};
-use windlass_render::manifest::{Manifest, ManifestId};
-use windlass_render::pods::items;
-use windlass_render::{ObjectId, manifests_or_self};
+use windlass_objects::manifest::{Manifest, ManifestId};
+use windlass_objects::pods::items;
+use windlass_objects::{ObjectId, manifests_or_self};
 use windlass_status::conditions::find;
 
 const RBAC: &str = "rbac.authorization.k8s.io";

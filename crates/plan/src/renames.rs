@@ -13,9 +13,9 @@ use windlass_api::gitops::SyncUnit;
 use windlass_api::placement::FailedResourcePlacement;
 use windlass_api::registry::keys;
 use windlass_api::scoped::{Binding, Placement};
-use windlass_render::deletion::facts::HubFacts;
-use windlass_render::deletion::{Protection, holds_data, is_container, is_workload};
-use windlass_render::manifest::ManifestId;
+use windlass_objects::deletion::facts::HubFacts;
+use windlass_objects::deletion::{Protection, holds_data, is_container, is_workload};
+use windlass_objects::manifest::ManifestId;
 use windlass_status::defaults::EffectiveApply;
 
 use crate::binding_status::proven::last_available_snapshot;
@@ -136,8 +136,8 @@ mod tests {
     use serde_json::json;
     use windlass_api::ObjectKey;
     use windlass_api::gitops::ARGO_CD_TRACKING_ID;
-    use windlass_render::deletion::{Cause, Want};
-    use windlass_render::manifest::Manifest;
+    use windlass_objects::deletion::{Cause, Want};
+    use windlass_objects::manifest::Manifest;
 
     use super::*;
 

@@ -9,9 +9,9 @@ use windlass_api::collections::StableSort;
 use windlass_api::conditions::ManifestReason;
 use windlass_api::placement::ResourceIdentifier;
 use windlass_migrate::snapshot::{Edition, ResourceHashes};
-use windlass_render::app_overrides::{AppOverride, without_overrides};
-use windlass_render::manifest::{Manifest, Problem, Source};
-use windlass_render::{
+use windlass_objects::app_overrides::{AppOverride, without_overrides};
+use windlass_objects::manifest::{Manifest, Problem, Source};
+use windlass_objects::{
     Cluster, Confinement, Override, Part, RenderError, Rendered, Scope, View, is_confined,
     is_divisible_envelope, render, variants,
 };
@@ -113,7 +113,7 @@ pub(crate) fn open_envelopes_for_edition(
         edition.upgrade_envelope(object);
     }
     let selected = objects.iter().map(identifier_in).collect();
-    let vouched: Vec<bool> = objects.iter().map(windlass_render::is_vouched).collect();
+    let vouched: Vec<bool> = objects.iter().map(windlass_objects::is_vouched).collect();
     let checked: Vec<bool> = objects.iter().map(authors::is_checked).collect();
     let divisible = Vec::from_iter(objects.iter().map(|it| is_divisible_envelope(it, edition)));
     let brought = reserved_namespaces_of_apps(&objects, filter);
@@ -123,7 +123,7 @@ pub(crate) fn open_envelopes_for_edition(
             .why_refused_in_envelope(edition, manifest)
             .filter(|_| !is_brought)
     };
-    let opened = windlass_render::open(objects, &refuses);
+    let opened = windlass_objects::open(objects, &refuses);
     let manifests = opened.parts.into_iter().map(|part| {
         let mut object = part.object;
         let mut origin = origins.get(part.source).cloned().unwrap_or_default();
@@ -161,13 +161,13 @@ pub(crate) fn open_envelopes_for_edition(
 /// The reserved Namespaces that administrators have placed with their apps or Addons. The hub has checked that they
 /// meant to.
 fn reserved_namespaces_of_apps(objects: &[Value], filter: &ApiFilter) -> Vec<Value> {
-    let of_apps = objects.iter().filter(|it| windlass_render::is_vouched(it));
+    let of_apps = objects.iter().filter(|it| windlass_objects::is_vouched(it));
     let is_reserved = |it: &&Value| {
-        let id = windlass_render::ObjectId::of(it);
+        let id = windlass_objects::ObjectId::of(it);
         listed::is_allowed_app_namespace(&id) && filter.is_reserved(id.name)
     };
     of_apps
-        .flat_map(windlass_render::manifests_or_self)
+        .flat_map(windlass_objects::manifests_or_self)
         .filter(is_reserved)
         .cloned()
         .collect()
@@ -272,7 +272,7 @@ pub(crate) fn apply_overrides(
     }
     // What a tenant may have patched must stay in its namespace, even if its kind turns out to be cluster-scoped.
     let has_tenant = |manifest: &Manifest| {
-        let id = windlass_render::ObjectId::of(&manifest.object);
+        let id = windlass_objects::ObjectId::of(&manifest.object);
         overrides
             .iter()
             .any(|it| it.is_confined() && it.selects(&id))
@@ -330,7 +330,7 @@ pub(crate) fn override_names(
     let applies = |one: &Override<'_>| {
         let mut ids = objects
             .iter()
-            .map(|it| windlass_render::ObjectId::of(&it.object));
+            .map(|it| windlass_objects::ObjectId::of(&it.object));
         one.is_for(placement_key(&content.placement)) && ids.any(|it| one.selects(&it))
     };
     let all = named_overrides(&own, versions).into_iter();

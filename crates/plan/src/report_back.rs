@@ -18,8 +18,8 @@ use windlass_api::placement::{
 };
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::{Binding, Placement, Scope};
-use windlass_render::manifest::{Manifest, ManifestId};
-use windlass_render::report::ManifestOutcome;
+use windlass_objects::manifest::{Manifest, ManifestId};
+use windlass_objects::report::ManifestOutcome;
 use windlass_status::conditions::{NewCondition, find};
 
 use crate::works::meta::{WorkMeta, to_manifest_id};

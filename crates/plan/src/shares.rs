@@ -7,9 +7,9 @@ use windlass_api::division::{DEFAULT_PATH, Share, Shares, workload_key};
 use windlass_api::registry::keys;
 use windlass_api::registry::keys::{DIVIDE_REPLICAS, DIVIDED_FIELD, REPLICAS};
 use windlass_api::scoped::Binding;
-use windlass_render::manifest::{Manifest, ManifestId};
-use windlass_render::replicas::{entry, may_be_divided};
-use windlass_render::revision;
+use windlass_objects::manifest::{Manifest, ManifestId};
+use windlass_objects::replicas::{entry, may_be_divided};
+use windlass_objects::revision;
 use windlass_status::assignment::Assignment;
 use windlass_status::digest::Digest;
 
@@ -223,7 +223,7 @@ mod tests {
         let zero = record(1, r#"{"count":0}"#);
         let object = rendered(&zero, |it| it["spec"]["paused"] = true.into()).unwrap();
         assert_eq!(object["spec"], json!({"replicas": 0, "paused": true}));
-        let marked = windlass_render::replicas::divided_field(&object);
+        let marked = windlass_objects::replicas::divided_field(&object);
         assert_eq!(marked, Some(DEFAULT_PATH));
     }
 

@@ -13,7 +13,7 @@ use windlass_api::collections::CollectMap;
 use windlass_api::labels;
 use windlass_api::registry::keys;
 use windlass_api::scoped::{PolicySnapshot, Snapshot, SnapshotMeta};
-use windlass_render::cluster_rules::ClusterRules;
+use windlass_objects::cluster_rules::ClusterRules;
 
 /// One version of a placement's resources.
 #[derive(Clone, Debug, Default)]

@@ -28,9 +28,9 @@ use windlass_api::placement::IgnoredDifferences;
 use windlass_api::registry::keys::{DIVIDE_REPLICAS, IGNORE_FIELDS};
 use windlass_api::scoped::{Binding, Placement};
 use windlass_migrate::snapshot::Edition;
-use windlass_render::manifest::{Manifest, ManifestId};
-use windlass_render::replicas::autoscaler_target;
-use windlass_render::{ObjectId, envelopes, ignore_rules, is_vouched, pointer, replicas};
+use windlass_objects::manifest::{Manifest, ManifestId};
+use windlass_objects::replicas::autoscaler_target;
+use windlass_objects::{ObjectId, envelopes, ignore_rules, is_vouched, pointer, replicas};
 
 use crate::binding_status::report::ignored;
 use crate::identifier::{id_of, identifier_in};

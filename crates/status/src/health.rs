@@ -7,7 +7,7 @@
 //! # Relation to the availability of placements
 //!
 //! KubeFleet's API has its own rules for the availability of an object on a member. They are in `availability.rs` of
-//! `crates/render`, and apply to the kinds that they cover. For such a kind, the two results may differ: a Deployment
+//! `crates/objects`, and apply to the kinds that they cover. For such a kind, the two results may differ: a Deployment
 //! with one replica too many is available, but not yet Current.
 //!
 //! For all other kinds, the API reports NotTrackable, which means Available=True after a while. Custom resources

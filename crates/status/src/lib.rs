@@ -10,7 +10,7 @@
 //! - **Processing time and timeouts:** `clock.rs`, for bindings, Addons and components.
 //! - **The health of an object of any kind:** `kstatus` has the library's verdicts to the letter, `health.rs` our
 //!   exceptions, `own_cause.rs` the choice of a custom resource's message; how that becomes availability:
-//!   `crates/render/src/availability.rs`; DaemonSets that lose their Pods: `crates/member/src/rules/daemon_sets.rs`.
+//!   `crates/objects/src/availability.rs`; DaemonSets that lose their Pods: `crates/member/src/rules/daemon_sets.rs`.
 
 pub mod addon_transitions;
 pub mod assignment;

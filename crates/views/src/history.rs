@@ -13,9 +13,9 @@ use windlass_api::gitops::remove_tracking_marks;
 use windlass_api::scoped::{Binding, Placement, Snapshot, UpdateRun};
 use windlass_api::version::VersionName;
 use windlass_api::{Time, labels, text};
+use windlass_objects::manifest::Manifest;
+use windlass_objects::secret_values::conceal;
 use windlass_plan::images::{self, Images};
-use windlass_render::manifest::Manifest;
-use windlass_render::secret_values::conceal;
 use windlass_status::decisions::paused_condition;
 use windlass_status::runs::{emptied_clusters, has_succeeded, is};
 
@@ -95,7 +95,7 @@ type ObjectsByName = BTreeMap<String, Value>;
 
 fn objects_by_name(parts: Vec<Snapshot>) -> ObjectsByName {
     let selected = parts.into_iter().flat_map(|it| it.spec.selected_resources);
-    let opened = windlass_render::open(selected.map(|it| it.0).collect(), &|_| None);
+    let opened = windlass_objects::open(selected.map(|it| it.0).collect(), &|_| None);
     let mut objects = ObjectsByName::new();
     for mut manifest in opened
         .parts

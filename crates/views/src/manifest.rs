@@ -2,9 +2,9 @@
 
 use serde_json::{Value, json};
 use windlass_api::collections::CollectMap;
-use windlass_render::app_overrides::may_set_secret_values;
-use windlass_render::differences::is_secret;
-use windlass_render::manifest::ManifestId;
+use windlass_objects::app_overrides::may_set_secret_values;
+use windlass_objects::differences::is_secret;
+use windlass_objects::manifest::ManifestId;
 
 /// Formats two versions of an object as YAML, without secret values. A null version gives an empty text.
 pub fn versions(id: &ManifestId, before: &Value, after: &Value) -> [String; 2] {

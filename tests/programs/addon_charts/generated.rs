@@ -4,7 +4,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 use windlass_api::registry::keys::VALUES_SECRET_TYPE;
-use windlass_render::fields::decode_base64_text;
+use windlass_objects::fields::decode_base64_text;
 use windlass_tests::charts::Chart;
 use windlass_tests::eventually;
 use windlass_tests::manifests::Placement;

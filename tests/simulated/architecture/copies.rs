@@ -13,7 +13,7 @@ struct Concept {
 
 const CONCEPTS: [Concept; 8] = [
     Concept {
-        helper: "windlass_render::pointer",
+        helper: "windlass_objects::pointer",
         signs: &[r#""~0""#, r#""~1""#],
         allowed: &["render/src/pointer.rs"],
     },

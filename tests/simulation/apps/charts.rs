@@ -3,8 +3,8 @@
 use serde_json::{Value, json};
 use windlass_api::addon::render::VariantState;
 use windlass_api::registry::keys;
-use windlass_render::variables::ClusterVariable;
-use windlass_render::variants::{Variant, VariantRule, VariantTable, placeholder};
+use windlass_objects::variables::ClusterVariable;
+use windlass_objects::variants::{Variant, VariantRule, VariantTable, placeholder};
 use windlass_status::Digest;
 
 use super::{API, Manifest, when};

@@ -1,4 +1,4 @@
-//! Finds the objects of a render that come from a folder `crds/` ([`windlass_render::chart_crds`]).
+//! Finds the objects of a render that come from a folder `crds/` ([`windlass_objects::chart_crds`]).
 //!
 //! Helm's output names the source of each file in a comment. But many files in `crds/` have such comments of their own,
 //! so the archive decides.
@@ -9,8 +9,8 @@ use std::collections::HashMap;
 use serde_json::Value;
 use windlass_api::registry::keys;
 use windlass_cluster::yaml;
-use windlass_render::chart_crds::source::{complete_mark, folder_mark, subchart_mark};
-use windlass_render::fields::annotate;
+use windlass_objects::chart_crds::source::{complete_mark, folder_mark, subchart_mark};
+use windlass_objects::fields::annotate;
 use windlass_status::Digest;
 
 use super::{Document, RenderedObjectKey, documents};
@@ -108,7 +108,7 @@ fn read_mark(chart_file: &[u8]) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use windlass_render::fields::annotation;
+    use windlass_objects::fields::annotation;
 
     use super::*;
 

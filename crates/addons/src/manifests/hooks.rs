@@ -4,12 +4,12 @@ use serde_json::{Value, json};
 use windlass_api::addon::render::HookPolicy;
 use windlass_api::hooks::HELM_HOOK;
 use windlass_api::registry::keys;
-use windlass_render::ObjectId;
-use windlass_render::fields::{annotate, annotation, unannotate};
-use windlass_render::hooks::{
+use windlass_objects::ObjectId;
+use windlass_objects::fields::{annotate, annotation, unannotate};
+use windlass_objects::hooks::{
     HookPhase, HookTrigger, is_runnable_kind, split_annotation_list, unique_name,
 };
-use windlass_render::manifest::Manifest;
+use windlass_objects::manifest::Manifest;
 
 use super::RenderedObjectKey;
 

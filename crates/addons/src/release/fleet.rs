@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Value, json};
 use windlass_api::addon::render::{RenderDetails, ValuesRule, VariantState, variant_name};
 use windlass_api::registry::reasons;
-use windlass_render::Cluster;
-use windlass_render::variables::{ClusterVariable, substitute_with};
-use windlass_render::variants::{
+use windlass_objects::Cluster;
+use windlass_objects::variables::{ClusterVariable, substitute_with};
+use windlass_objects::variants::{
     PlaceholderValues, Variant, VariantRule, VariantTable, matching_rule_names, placeholder,
 };
 use windlass_status::Digest;

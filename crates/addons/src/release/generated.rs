@@ -1,5 +1,5 @@
 //! Finds the generated values of a render by comparing runs of Helm, and marks them for the clusters
-//! ([`windlass_render::generated`]). Pure.
+//! ([`windlass_objects::generated`]). Pure.
 //!
 //! A field is *random* if a run that finds nothing with `lookup` gives it another value.
 //!
@@ -23,13 +23,13 @@ use serde_json::{Value, json};
 use windlass_api::addon::render::RenderOptions;
 use windlass_api::hooks::HELM_HOOK;
 use windlass_api::text;
-use windlass_render::fields::{self, annotation, leaves};
-use windlass_render::generated::{
+use windlass_objects::fields::{self, annotation, leaves};
+use windlass_objects::generated::{
     GeneratedFields, LiveCounterpart, ObjectWithGeneratedFields, SHORTEST_COPIED, TextReplacements,
     is_pem, preserve_live_values, short_digest,
 };
-use windlass_render::hooks::{Hook, split_annotation_list};
-use windlass_render::manifest::Manifest;
+use windlass_objects::hooks::{Hook, split_annotation_list};
+use windlass_objects::manifest::Manifest;
 
 use super::proof::RenderedField;
 use crate::manifests::RenderedObjectKey;

@@ -1,9 +1,9 @@
-//! Renders a chart for one cluster, so that it has its own generated values ([`windlass_render::generated::own`]).
+//! Renders a chart for one cluster, so that it has its own generated values ([`windlass_objects::generated::own`]).
 
 use serde_json::Value;
 use windlass_api::addon::render::RenderOptions;
-use windlass_render::Cluster;
-use windlass_render::generated::GeneratedFields;
+use windlass_objects::Cluster;
+use windlass_objects::generated::GeneratedFields;
 
 use super::chart::PreparedChart;
 use super::fleet::{FleetVariants, VariantGroup};

@@ -12,10 +12,10 @@ use std::collections::BTreeSet;
 use serde_json::Value;
 use windlass_api::registry::reasons;
 use windlass_api::text;
-use windlass_render::ObjectId;
-use windlass_render::fields::{self, leaves};
-use windlass_render::generated::is_pem;
-use windlass_render::variants::{CHECKSUM, placeholder};
+use windlass_objects::ObjectId;
+use windlass_objects::fields::{self, leaves};
+use windlass_objects::generated::is_pem;
+use windlass_objects::variants::{CHECKSUM, placeholder};
 
 use super::fleet::{SampleCluster, VariantGroup};
 use crate::manifests::RenderedObjectKey;

@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::Value;
 use windlass_api::registry::keys;
 use windlass_api::registry::keys::DIVIDE_REPLICAS;
-use windlass_render::ObjectId;
-use windlass_render::fields::{annotate, annotation, unannotate};
-use windlass_render::variants::may_have_placeholder;
+use windlass_objects::ObjectId;
+use windlass_objects::fields::{annotate, annotation, unannotate};
+use windlass_objects::variants::may_have_placeholder;
 
 use crate::manifests::RenderedObjectKey;
 use crate::render::{RenderError, RenderFault};

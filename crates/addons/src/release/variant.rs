@@ -17,10 +17,10 @@ use serde_json::Value;
 use windlass_api::addon::render::{CrdPolicy, HookPolicy};
 use windlass_api::registry::{keys, reasons};
 use windlass_api::text;
-use windlass_render::fields::leaves;
-use windlass_render::hooks;
-use windlass_render::manifest::Manifest;
-use windlass_render::variants::may_have_placeholder;
+use windlass_objects::fields::leaves;
+use windlass_objects::hooks;
+use windlass_objects::manifest::Manifest;
+use windlass_objects::variants::may_have_placeholder;
 
 use super::ReleaseRenderRequest;
 use super::chart::PreparedChart;
@@ -35,7 +35,7 @@ use crate::render_error::LONGEST;
 pub(super) struct RenderedVariant {
     pub content: Content,
     pub is_reproducible: bool,
-    /// See [`windlass_render::variants::Variant::rejected`].
+    /// See [`windlass_objects::variants::Variant::rejected`].
     pub rejected: BTreeMap<String, String>,
 }
 

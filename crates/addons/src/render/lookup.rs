@@ -5,9 +5,9 @@ use std::collections::{BTreeMap, BTreeSet};
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use windlass_api::registry::keys;
-use windlass_render::fields::{self, annotate, unannotate};
-use windlass_render::generated::SHORTEST_COPIED;
-use windlass_render::{ObjectId, is_cluster_scoped};
+use windlass_objects::fields::{self, annotate, unannotate};
+use windlass_objects::generated::SHORTEST_COPIED;
+use windlass_objects::{ObjectId, is_cluster_scoped};
 
 use super::{HelmRunOptions, RenderRequest};
 use crate::manifests::RenderedObjectKey;

@@ -338,7 +338,7 @@ fn decode(bytes: &[u8]) -> Option<StoredDesiredState> {
 
 #[cfg(test)]
 mod tests {
-    use windlass_render::secret_values::SecretValues;
+    use windlass_objects::secret_values::SecretValues;
 
     use super::*;
 

@@ -15,13 +15,13 @@ use parking_lot::Mutex;
 use windlass_api::{ObjectKey, backoff};
 use windlass_cluster::clock::{self, Instant};
 use windlass_member::wants::{Assessment, Freshness, Wants};
+use windlass_objects::deletion::facts::HubFacts;
+use windlass_objects::deletion::{Cause, Permit, Protection};
+use windlass_objects::manifest::ManifestId;
+use windlass_objects::parent::Parent;
 use windlass_plan::works::agent::order::AgentOrder;
 use windlass_plan::works::agent::question::{Answer, Question};
 use windlass_plan::works::agent::report::Deleted;
-use windlass_render::deletion::facts::HubFacts;
-use windlass_render::deletion::{Cause, Permit, Protection};
-use windlass_render::manifest::ManifestId;
-use windlass_render::parent::Parent;
 
 /// How long after a question its answer is current. Each late answer doubles this, so that objects are removed even if
 /// the hub or the member is slow.

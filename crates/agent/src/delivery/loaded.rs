@@ -8,9 +8,9 @@ use serde_json::json;
 use windlass_api::class::HealthRule;
 use windlass_api::collections::CollectMap;
 use windlass_health_rules::Rules;
+use windlass_objects::manifest::Manifest;
+use windlass_objects::secret_values::first_with_references;
 use windlass_plan::works::agent::order::{AgentOrder, OrderId, Placed, Task, Version};
-use windlass_render::manifest::Manifest;
-use windlass_render::secret_values::first_with_references;
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
 

@@ -15,14 +15,14 @@ use windlass_api::pull::{
 use windlass_api::raw::RawObject;
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::{Condition, Time};
+use windlass_objects::availability::Availability;
+use windlass_objects::differences::{DiffKind, ObjectDiff};
+use windlass_objects::manifest::ManifestId;
+use windlass_objects::report::ManifestOutcome;
+use windlass_objects::sync::State;
 use windlass_plan::works::agent::order::Version;
 use windlass_plan::works::agent::report::AgentReport;
 use windlass_plan::works::meta::{has_details, needs_reporting};
-use windlass_render::availability::Availability;
-use windlass_render::differences::{DiffKind, ObjectDiff};
-use windlass_render::manifest::ManifestId;
-use windlass_render::report::ManifestOutcome;
-use windlass_render::sync::State;
 use windlass_status::conditions::{NewCondition, find, is_true, time};
 use windlass_status::defaults::EffectiveApply;
 

@@ -9,13 +9,13 @@ use windlass_cluster::ApiError;
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::worker::Next;
 use windlass_member::{Desired, Member, Order, Removal, failure_report};
+use windlass_objects::availability::{Availability, HealthRules};
+use windlass_objects::parent::{Parent, Rival};
+use windlass_objects::report::ManifestOutcome;
+use windlass_objects::sync::{Report, State, SyncedObjects};
 use windlass_plan::lists::LIMIT;
 use windlass_plan::works::agent::order::Task;
 use windlass_plan::works::agent::report::{AgentReport, Deleted, Results};
-use windlass_render::availability::{Availability, HealthRules};
-use windlass_render::parent::{Parent, Rival};
-use windlass_render::report::ManifestOutcome;
-use windlass_render::sync::{Report, State, SyncedObjects};
 
 use super::inquiry::{AnsweredWants, LastRemovalTimes, MAX_PATIENCE, RemovalInquiry};
 use super::loaded::LoadedDesiredState;

@@ -1,10 +1,10 @@
-//! Reads the values that Works refer to, from the Secrets beside them ([`windlass_render::secret_values`]).
+//! Reads the values that Works refer to, from the Secrets beside them ([`windlass_objects::secret_values`]).
 
 use k8s_openapi::api::core::v1::Secret;
 use kube::Api;
 use windlass_api::ObjectKey;
 use windlass_cluster::ApiError;
-use windlass_render::secret_values::{SecretValues, ValuesSecret};
+use windlass_objects::secret_values::{SecretValues, ValuesSecret};
 
 use super::loaded::LoadedDesiredState;
 use super::work::HubWork;

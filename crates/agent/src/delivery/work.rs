@@ -13,12 +13,12 @@ use windlass_api::pull::{ManifestCondition, Work};
 use windlass_api::registry::keys;
 use windlass_api::{Condition, ObjectKey, labels};
 use windlass_cluster::Index;
+use windlass_objects::parent::Parent;
+use windlass_objects::secret_values::SecretValues;
 use windlass_plan::works::agent::order::{AgentOrder, Part, Task, UnreadableOrder};
 use windlass_plan::works::agent::question::Answer;
 use windlass_plan::works::agent::report::AgentReport;
 use windlass_plan::works::meta::written;
-use windlass_render::parent::Parent;
-use windlass_render::secret_values::SecretValues;
 use windlass_status::digest::Digest;
 
 /// Index of Works: their placement.
@@ -214,9 +214,9 @@ pub(super) fn assemble_desired_state(
 mod tests {
     use serde_json::json;
     use windlass_api::registry::keys::WRITTEN;
+    use windlass_objects::deletion::Protection;
+    use windlass_objects::revision::Known;
     use windlass_plan::works::agent::order::Version;
-    use windlass_render::deletion::Protection;
-    use windlass_render::revision::Known;
 
     use super::*;
 

@@ -8,8 +8,8 @@ use windlass_api::registry::keys;
 use windlass_api::text;
 use windlass_api::version::VersionName;
 use windlass_frontend::version_diff::{DifferingObject, differing_objects, unified_diff};
+use windlass_objects::manifest::{Manifest, ManifestId};
 use windlass_plan::snapshots::{Group, Groups};
-use windlass_render::manifest::{Manifest, ManifestId};
 
 use windlass_views::overview::Overview;
 

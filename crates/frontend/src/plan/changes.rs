@@ -14,8 +14,8 @@ use windlass_api::text;
 use windlass_hub::preview::HubState;
 use windlass_hub::preview::deletions::changes::{self, PreviewedObjectChange};
 use windlass_hub::preview::deletions::read_changes;
+use windlass_objects::manifest::ManifestId;
 use windlass_plan::identifier::{id_of, identifier_of};
-use windlass_render::manifest::ManifestId;
 use windlass_views::manifest::versions;
 use windlass_views::table::line;
 

@@ -19,10 +19,10 @@ use windlass_member::extract::last_applied_by_tools;
 use windlass_member::merge::three_way;
 use windlass_member::object::as_json;
 use windlass_member::schema::Schema;
+use windlass_objects::fields::move_string_data_to_data;
+use windlass_objects::manifest::Manifest;
+use windlass_objects::{ObjectId, is_cluster_scoped};
 use windlass_plan::selection::proposed::{VERSION, kind_of};
-use windlass_render::fields::move_string_data_to_data;
-use windlass_render::manifest::Manifest;
-use windlass_render::{ObjectId, is_cluster_scoped};
 use windlass_status::digest::Digest;
 
 /// The field manager of the dry runs. Selection then reads the result like that of `kubectl apply`.

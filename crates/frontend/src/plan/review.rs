@@ -18,12 +18,12 @@ use windlass_cluster::cache::once;
 use windlass_cluster::{ApiError, Discovery, Writer};
 use windlass_hub::addons::draft::{AddonPreview, AddonPreviewer};
 use windlass_hub::caches::scoped::api_in;
+use windlass_objects::ObjectId;
+use windlass_objects::fields::{is_secret, label};
+use windlass_objects::secret_values::SecretValues;
 use windlass_plan::selection::matcher;
 use windlass_plan::selection::proposed::{ProposedObjects, kind_of};
 use windlass_plan::selection::rules::ApiFilter;
-use windlass_render::ObjectId;
-use windlass_render::fields::{is_secret, label};
-use windlass_render::secret_values::SecretValues;
 
 use super::files::{Files, Others, is_gate_input, simulate_admission};
 use super::input::{self, Input};

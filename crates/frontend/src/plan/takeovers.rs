@@ -10,12 +10,12 @@ use windlass_api::text::some_of;
 use windlass_hub::preview::deletions::read_rivals;
 use windlass_hub::preview::{self, Decided, Fate, HubState, Proposal, Target};
 use windlass_member::preview::{Question, Takeover};
+use windlass_objects::config::checksum_in;
+use windlass_objects::generated::GeneratedFields;
+use windlass_objects::manifest::{Manifest, ManifestId};
+use windlass_objects::secret_values::has_references;
 use windlass_plan::identifier::id_of;
 use windlass_plan::planner::bindings::apply_strategy;
-use windlass_render::config::checksum_in;
-use windlass_render::generated::GeneratedFields;
-use windlass_render::manifest::{Manifest, ManifestId};
-use windlass_render::secret_values::has_references;
 use windlass_status::defaults::EffectiveApply;
 
 use super::changes::{ChangeAction, ClusterChangeGroup};

@@ -1,7 +1,7 @@
 //! Which rule applies, and which of its expressions decides.
 
 use serde_json::{Value, json};
-use windlass_render::availability::Availability;
+use windlass_objects::availability::Availability;
 
 use super::{assess, compile, verdict};
 

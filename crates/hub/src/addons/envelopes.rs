@@ -17,11 +17,11 @@ use windlass_api::addon::{Addon, RenderedEnvelope};
 use windlass_api::collections::CollectMap;
 use windlass_api::registry::{keys, reasons};
 use windlass_cluster::{ApiError, Propagation, Writer};
-use windlass_plan::selection::renders::{content, kind_of};
-use windlass_render::fields::annotate;
-use windlass_render::secret_values::{
+use windlass_objects::fields::annotate;
+use windlass_objects::secret_values::{
     SecretValues, ValuesSecret, conceal, concealed, has_references, values_digest,
 };
+use windlass_plan::selection::renders::{content, kind_of};
 use windlass_status::digest::Digest;
 
 use super::addon::AddonActor;

@@ -1,5 +1,5 @@
 //! Renders an Addon for single clusters, so that each has its own generated values
-//! ([`windlass_render::generated::own`]).
+//! ([`windlass_objects::generated::own`]).
 
 use futures::{FutureExt, StreamExt, stream};
 use kube::ResourceExt;
@@ -11,9 +11,9 @@ use windlass_api::addon::{Addon, AddonStatus};
 use windlass_api::registry::reasons;
 use windlass_api::values;
 use windlass_cluster::ApiError;
+use windlass_objects::Cluster;
+use windlass_objects::generated::own::OwnRenders;
 use windlass_plan::overrides::pinned::labels_for;
-use windlass_render::Cluster;
-use windlass_render::generated::own::OwnRenders;
 
 use super::addon::AddonActor;
 use super::choice::choose_running_version;

@@ -7,9 +7,9 @@ use windlass_api::addon::{Addon, RenderedEnvelope};
 use windlass_api::names::SECRETS_NAMESPACE;
 use windlass_api::registry::keys;
 use windlass_cluster::ApiError;
-use windlass_render::ObjectId;
-use windlass_render::generated::GeneratedFields;
-use windlass_render::secret_values::{first_with_references, has_references};
+use windlass_objects::ObjectId;
+use windlass_objects::generated::GeneratedFields;
+use windlass_objects::secret_values::{first_with_references, has_references};
 
 use super::addon::AddonActor;
 use super::envelopes;

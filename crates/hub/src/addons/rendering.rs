@@ -20,9 +20,9 @@ use windlass_api::names::is_hub_namespace;
 use windlass_api::registry::reasons;
 use windlass_api::{ObjectKey, values};
 use windlass_cluster::{ApiError, clock};
+use windlass_objects::{Cluster, ObjectId};
 use windlass_plan::selection::listed::is_allowed_app_namespace;
 use windlass_plan::selection::rules::ApiFilter;
-use windlass_render::{Cluster, ObjectId};
 use windlass_status::digest::Digest;
 
 use super::addon::AddonActor;

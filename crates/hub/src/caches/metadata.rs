@@ -9,8 +9,8 @@ use kube::{Api, Client, Resource, ResourceExt};
 use serde::de::DeserializeOwned;
 use windlass_api::ObjectKey;
 use windlass_cluster::{ApiError, Cache, version};
+use windlass_objects::added::CERTIFICATE;
 use windlass_plan::selection::chosen::Meta;
-use windlass_render::added::CERTIFICATE;
 
 /// Maximum number of objects in one answer.
 const PAGE: u32 = 500;

@@ -2,7 +2,7 @@
 //!
 //! The hub makes an immutable snapshot of every version of an override (only the [`actor`] writes them). A binding
 //! refers to the snapshots that apply on its cluster ([`resolve`]), so a change of an override is rolled out like a
-//! change of a resource. `windlass_render` applies them to manifests.
+//! change of a resource. `windlass_objects` applies them to manifests.
 //!
 //! A version takes effect once its snapshot exists. Until then, for placements with strategy RollingUpdate, no
 //! cluster is updated on which the version would change something. So no new content is rolled out with an old

@@ -1,4 +1,4 @@
-//! Stores what a cluster reports about a placement's data on its binding ([`windlass_render::data`]).
+//! Stores what a cluster reports about a placement's data on its binding ([`windlass_objects::data`]).
 
 use std::borrow::Cow;
 
@@ -8,8 +8,8 @@ use windlass_api::registry::{keys, reasons};
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::{ObjectKey, text};
 use windlass_cluster::ApiError;
-use windlass_render::data::{DataRecord, DataReport};
-use windlass_render::manifest::ManifestId;
+use windlass_objects::data::{DataRecord, DataReport};
+use windlass_objects::manifest::ManifestId;
 use windlass_status::transitions::Transition;
 
 use super::Delivery;

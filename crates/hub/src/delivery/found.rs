@@ -12,14 +12,14 @@ use windlass_api::scoped::{Binding, Placement};
 use windlass_api::{ObjectKey, labels};
 use windlass_cluster::worker::Next;
 use windlass_cluster::{ApiError, clock};
+use windlass_objects::deletion::is_workload;
+use windlass_objects::found::{FoundCopy, shows_running_app};
+use windlass_objects::revision::{Record, Revision};
+use windlass_objects::services::is_service;
 use windlass_plan::binding_status::found::{is_provisional, status_with_copy};
 use windlass_plan::demand::Selected;
 use windlass_plan::works::meta::WorkMeta;
 use windlass_plan::works::plan::DesiredWorks;
-use windlass_render::deletion::is_workload;
-use windlass_render::found::{FoundCopy, shows_running_app};
-use windlass_render::revision::{Record, Revision};
-use windlass_render::services::is_service;
 use windlass_status::conditions::is_true;
 use windlass_status::defaults::EffectiveApply;
 

@@ -15,11 +15,11 @@ use windlass_api::ObjectKey;
 use windlass_api::class::{HealthRule, class_of};
 use windlass_api::scoped::{Binding, Placement};
 use windlass_health_rules::Rules;
+use windlass_objects::availability::HealthRules;
+use windlass_objects::manifest::Manifest;
+use windlass_objects::report::ManifestOutcome;
 use windlass_plan::binding_status::health_rules::{has_used_rules, hold};
 use windlass_plan::binding_status::report::Report;
-use windlass_render::availability::HealthRules;
-use windlass_render::manifest::Manifest;
-use windlass_render::report::ManifestOutcome;
 use windlass_status::digest::Digest;
 
 use crate::caches::classes::{ClassCaches, LastHealthRules};

@@ -1,5 +1,5 @@
 //! Handles what stays on a cluster because the hub has no proof that a user wants it changed or removed: a version that
-//! this hub does not know (see `windlass_render::revision`), and the objects of a binding that was deleted by mistake.
+//! this hub does not know (see `windlass_objects::revision`), and the objects of a binding that was deleted by mistake.
 
 use k8s_openapi::api::core::v1::Namespace;
 use kube::ResourceExt;
@@ -9,13 +9,13 @@ use windlass_api::registry::reasons;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_cluster::ApiError;
 use windlass_cluster::worker::Next;
+use windlass_objects::revision::{Kept, Known, Revision, Unknown};
 use windlass_plan::binding_status::clock::About;
 use windlass_plan::binding_status::kept::{explain, kept_record, reason_of};
 use windlass_plan::binding_status::report::desired_digest;
 use windlass_plan::content::Content;
 use windlass_plan::record::{FAILED_OVER, REPLACE_VERSION};
 use windlass_plan::removal::Unproven;
-use windlass_render::revision::{Kept, Known, Revision, Unknown};
 use windlass_status::digest::Digest;
 
 use super::{Delivery, PreparedDelivery};

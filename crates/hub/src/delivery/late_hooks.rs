@@ -1,5 +1,5 @@
 //! Gives the removal of an Addon the `pre-delete` hooks that its cluster's version lacks
-//! ([`windlass_render::hooks::late`]). The Addon's actor renders them.
+//! ([`windlass_objects::hooks::late`]). The Addon's actor renders them.
 
 use std::sync::Arc;
 
@@ -10,10 +10,10 @@ use windlass_api::addon::render::HookPolicy;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::work::RemovalMode;
 use windlass_cluster::ApiError;
+use windlass_objects::hooks::late::{LateHookChoice, LateHooks, required_objects};
+use windlass_objects::hooks::{Hook, objects_created_on_delete};
+use windlass_objects::manifest::Manifest;
 use windlass_plan::render::Refusal;
-use windlass_render::hooks::late::{LateHookChoice, LateHooks, required_objects};
-use windlass_render::hooks::{Hook, objects_created_on_delete};
-use windlass_render::manifest::Manifest;
 
 use super::{Delivery, placement_key_of};
 

@@ -9,8 +9,8 @@ use windlass_api::scoped::Binding;
 use windlass_cluster::ApiError;
 use windlass_member::Member;
 use windlass_member::regroup::Share;
+use windlass_objects::parent::Parent;
 use windlass_plan::works::plan::{Act, DesiredWorks, Item};
-use windlass_render::parent::Parent;
 
 use super::Delivery;
 use crate::members::DeliveryKind;

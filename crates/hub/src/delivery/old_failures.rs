@@ -7,14 +7,14 @@ use windlass_api::collections::StableSort;
 use windlass_api::scoped::Binding;
 use windlass_api::values::labels_and_values;
 use windlass_cluster::ApiError;
+use windlass_objects::Cluster;
+use windlass_objects::manifest::Manifest;
 use windlass_plan::binding_status::clock::timeout_of;
 use windlass_plan::binding_status::old_failures::{
     DeliveredVersion, common_objects, has_failures_before, overrides_in_place_of,
 };
 use windlass_plan::binding_status::report::version_digest;
 use windlass_plan::owner::named_by;
-use windlass_render::Cluster;
-use windlass_render::manifest::Manifest;
 
 use super::prepare::with_checksums_if_due;
 use super::{Delivery, PreparedDelivery};

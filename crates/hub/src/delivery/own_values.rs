@@ -1,4 +1,4 @@
-//! Puts a cluster's own generated values into its manifests ([`windlass_render::generated::own`]). The Addon's actor
+//! Puts a cluster's own generated values into its manifests ([`windlass_objects::generated::own`]). The Addon's actor
 //! renders them.
 
 use std::sync::Arc;
@@ -6,9 +6,9 @@ use std::sync::Arc;
 use windlass_api::ObjectKey;
 use windlass_api::scoped::Binding;
 use windlass_cluster::ApiError;
-use windlass_render::generated::has_generated_fields;
-use windlass_render::generated::own::{OwnRenders, OwnValuesNeed, with_own_values};
-use windlass_render::manifest::Manifest;
+use windlass_objects::generated::has_generated_fields;
+use windlass_objects::generated::own::{OwnRenders, OwnValuesNeed, with_own_values};
+use windlass_objects::manifest::Manifest;
 
 use super::Delivery;
 use crate::secret_values;

@@ -1,4 +1,4 @@
-//! Finds out which placements want an object on a cluster before it is deleted ([`windlass_render::deletion`]).
+//! Finds out which placements want an object on a cluster before it is deleted ([`windlass_objects::deletion`]).
 //!
 //! A user who renames a placement applies the new one and deletes the old one at once. So the caches are not enough:
 //!
@@ -22,16 +22,16 @@ use windlass_api::scoped::{Binding, Placement};
 use windlass_api::work::RemovalMode;
 use windlass_cluster::ApiError;
 use windlass_member::wants::{Assessment, Wants};
+use windlass_objects::deletion::facts::HubFacts;
+use windlass_objects::deletion::{Cause, Permit, Protection, Want};
+use windlass_objects::manifest::{Manifest, ManifestId};
+use windlass_objects::parent::Parent;
 use windlass_plan::catalog::Listed;
 use windlass_plan::content::Content;
 use windlass_plan::planner::protection::level;
 use windlass_plan::removal::{
     causes, deleted_placement, deletes_data, is_data_deletion_requested, skips_delete_hooks,
 };
-use windlass_render::deletion::facts::HubFacts;
-use windlass_render::deletion::{Cause, Permit, Protection, Want};
-use windlass_render::manifest::{Manifest, ManifestId};
-use windlass_render::parent::Parent;
 
 pub(super) use self::watched::LastPlacementCacheCheck;
 use super::{Delivery, PreparedDelivery, placement_key_of};

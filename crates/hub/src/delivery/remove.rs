@@ -11,6 +11,7 @@ use windlass_api::{ObjectKey, labels};
 use windlass_cluster::ApiError;
 use windlass_cluster::worker::Next;
 use windlass_member::{Order, Removal, failure_report};
+use windlass_objects::sync::{Report, State};
 use windlass_plan::binding_status::clock::About;
 use windlass_plan::binding_status::kept::has_other_placement;
 use windlass_plan::binding_status::report::RemovalWait;
@@ -18,7 +19,6 @@ use windlass_plan::removal;
 use windlass_plan::removal::deleted_placement::deleted_placement_of;
 use windlass_plan::removal::{Fate, Unproven};
 use windlass_plan::works::agent::report::unreadable_report_message;
-use windlass_render::sync::{Report, State};
 
 use super::{Delivery, placement_key_of};
 use crate::members::DeliveryKind;

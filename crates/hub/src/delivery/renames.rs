@@ -10,8 +10,8 @@ use windlass_api::gitops::{GitOpsTool, SyncUnit};
 use windlass_api::placement::WhenToTakeOver;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_cluster::{ApiError, clock};
+use windlass_objects::parent::Parent;
 use windlass_plan::{removal, renames};
-use windlass_render::parent::Parent;
 use windlass_status::defaults::EffectiveApply;
 
 use super::{Delivery, PreparedDelivery, placement_key_of};

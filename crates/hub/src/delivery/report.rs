@@ -7,12 +7,12 @@ use windlass_api::class::class_of;
 use windlass_api::scoped::Binding;
 use windlass_cluster::ApiError;
 use windlass_cluster::worker::Next;
+use windlass_objects::sync::{Findings, Report, State, SyncedObjects};
 use windlass_plan::binding_status::clock::About;
 use windlass_plan::binding_status::first_status::AwaitedStatus;
 use windlass_plan::binding_status::report::Report as StatusReport;
 use windlass_plan::works::agent::report::unreadable_report_message;
 use windlass_plan::{report_back, shares};
-use windlass_render::sync::{Findings, Report, State, SyncedObjects};
 
 use super::old_failures::delivered_version;
 use super::{Delivery, PreparedDelivery};

@@ -13,18 +13,18 @@ use windlass_api::scoped::Binding;
 use windlass_api::{ObjectKey, names};
 use windlass_cluster::ApiError;
 use windlass_member::wants::Wants;
+use windlass_objects::config::is_optional_for;
+use windlass_objects::data::{AffectedVolumes, DataRecord, DataReport, VolumeInventory};
+use windlass_objects::deletion::facts::{
+    DeletionFacts, HubFacts, ObjectFacts, OwnerFacts, SurveyFacts,
+};
+use windlass_objects::deletion::{
+    Cause, Contents, Hold, Permit, Rollout, Verdict, decide_deletion, is_container,
+};
+use windlass_objects::manifest::{Manifest, ManifestId};
 use windlass_plan::planner::status::selected_before;
 use windlass_plan::works::plan::DesiredWorks;
 use windlass_plan::works::retain::{self, Carried};
-use windlass_render::config::is_optional_for;
-use windlass_render::data::{AffectedVolumes, DataRecord, DataReport, VolumeInventory};
-use windlass_render::deletion::facts::{
-    DeletionFacts, HubFacts, ObjectFacts, OwnerFacts, SurveyFacts,
-};
-use windlass_render::deletion::{
-    Cause, Contents, Hold, Permit, Rollout, Verdict, decide_deletion, is_container,
-};
-use windlass_render::manifest::{Manifest, ManifestId};
 
 use super::references::HubWants;
 use super::{Delivery, placement_key_of};

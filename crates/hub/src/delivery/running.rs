@@ -9,9 +9,9 @@ use windlass_api::names::master_snapshot;
 use windlass_api::registry::keys;
 use windlass_api::scoped::Binding;
 use windlass_cluster::ApiError;
+use windlass_objects::revision::Revision;
 use windlass_plan::binding_status::running::{RecordedIndex, correct};
 use windlass_plan::works::meta::{WorkMeta, is_untouched};
-use windlass_render::revision::Revision;
 use windlass_status::conditions::{find, status};
 use windlass_status::defaults::EffectiveApply;
 

@@ -1,4 +1,4 @@
-//! The hub's part in finding the Services that a version cuts off ([`windlass_render::services`]). It gives a new copy
+//! The hub's part in finding the Services that a version cuts off ([`windlass_objects::services`]). It gives a new copy
 //! the past of the others. KubeFleet's agent reports no Pods, so there the manifests decide, and the binding has the
 //! record.
 
@@ -9,16 +9,16 @@ use std::time::Duration;
 use windlass_api::scoped::Binding;
 use windlass_api::{ObjectKey, names};
 use windlass_cluster::ApiError;
+use windlass_objects::availability::Availability;
+use windlass_objects::manifest::Manifest;
+use windlass_objects::report::ManifestOutcome;
+use windlass_objects::services::{
+    PodEvidence, Route, RouteRecord, RouteState, Topology, TopologyChange, is_service,
+};
 use windlass_plan::binding_status::proven::last_available_snapshot;
 use windlass_plan::content::Content;
 use windlass_plan::works::plan::DesiredWorks;
 use windlass_plan::works::retain::inhabitant;
-use windlass_render::availability::Availability;
-use windlass_render::manifest::Manifest;
-use windlass_render::report::ManifestOutcome;
-use windlass_render::services::{
-    PodEvidence, Route, RouteRecord, RouteState, Topology, TopologyChange, is_service,
-};
 
 use super::{Delivery, PreparedDelivery};
 use crate::caches::BY_WORKING_SNAPSHOT;

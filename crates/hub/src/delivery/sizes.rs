@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use dashmap::DashMap;
 use windlass_api::raw::stored_size;
-use windlass_render::manifest::Manifest;
+use windlass_objects::manifest::Manifest;
 use windlass_status::digest::Digest;
 
 /// All sizes are forgotten when there are more than this.

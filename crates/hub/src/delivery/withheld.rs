@@ -9,10 +9,10 @@ use windlass_api::placement::{ApplyStrategy, WhenToTakeOver};
 use windlass_api::scoped::Binding;
 use windlass_cluster::ApiError;
 use windlass_cluster::worker::Next;
+use windlass_objects::{chart_crds, generated, hooks};
 use windlass_plan::binding_status::clock::About;
 use windlass_plan::planner::mismatched::withholding_pause;
 use windlass_plan::render::Refusal;
-use windlass_render::{chart_crds, generated, hooks};
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::freshness::Freshness;
 

@@ -15,11 +15,11 @@ use windlass_cluster::ApiError;
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::worker::Next;
 use windlass_member::install::Rights;
+use windlass_objects::parent::{Parent, Rival};
+use windlass_objects::secret_values::ValuesSecret;
 use windlass_plan::owner::placement_of;
 use windlass_plan::planner::waiting::wait_reason;
 use windlass_plan::works::names as works;
-use windlass_render::parent::{Parent, Rival};
-use windlass_render::secret_values::ValuesSecret;
 
 use super::left_behind::{self, LeftBehind};
 use super::{MemberPolicy, Members, status};

@@ -35,11 +35,11 @@ use windlass_api::scoped::Binding;
 use windlass_api::{ObjectKey, labels, names, text};
 use windlass_cluster::worker::Next;
 use windlass_cluster::{ApiError, clock};
+use windlass_objects::sync::State;
 use windlass_plan::binding_status::refused;
 use windlass_plan::owner::placement_of;
 use windlass_plan::works::meta::WorkMeta;
 use windlass_plan::works::names as works;
-use windlass_render::sync::State;
 use windlass_status::conditions::{NewCondition, find, is_true, remove, set};
 use windlass_status::defaults::EffectiveApply;
 

@@ -2,7 +2,7 @@
 
 use windlass_api::member::MemberCluster;
 use windlass_member::properties::VERSION;
-use windlass_render::services::{SidecarPort, Topology, resolves_sidecar_ports};
+use windlass_objects::services::{SidecarPort, Topology, resolves_sidecar_ports};
 
 /// Empty if the cluster has not reported its version.
 pub(crate) fn cut_off_sidecar_ports(

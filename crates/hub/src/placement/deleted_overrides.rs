@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use windlass_api::ObjectKey;
 use windlass_cluster::clock::{self, Instant};
-use windlass_render::manifest::Manifest;
+use windlass_objects::manifest::Manifest;
 
 /// Minimum time until the next check, because a reconcile that can't select anything leaves a due check undone.
 const SHORTEST: Duration = Duration::from_secs(1);

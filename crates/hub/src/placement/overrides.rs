@@ -48,7 +48,7 @@ impl Actor {
             (None, Some(selection)) => (&selection.manifests[..], selection.hash.to_string()),
             (None, None) => (&[][..], String::new()),
         };
-        let placed = || windlass_render::placed(manifests.iter().map(|manifest| &manifest.object));
+        let placed = || windlass_objects::placed(manifests.iter().map(|manifest| &manifest.object));
         if selection.is_some() && observed.groups.newest().is_none() {
             let namespaces = placed().iter().filter_map(|id| id.namespace).collect();
             overrides.catch_up(&self.writer, namespaces).await?;
@@ -93,7 +93,7 @@ impl Actor {
             deleted.keys().for_each(|it| resolved.defer(it, bindings));
             return Ok(());
         }
-        let held = windlass_render::placed(known.held.iter().map(|manifest| &manifest.object));
+        let held = windlass_objects::placed(known.held.iter().map(|manifest| &manifest.object));
         for (parent, snapshot) in &deleted {
             let last = known.states.remove(parent);
             if is_protected && resolved.selects_any(snapshot, &held) {

@@ -9,9 +9,9 @@ use windlass_api::raw::stored_size;
 use windlass_api::registry::keys;
 use windlass_api::scoped::{Scope, Snapshot, SnapshotMeta};
 use windlass_cluster::{ApiError, Writer};
+use windlass_objects::manifest::Manifest;
+use windlass_objects::pointer;
 use windlass_plan::snapshots::meta_of;
-use windlass_render::manifest::Manifest;
-use windlass_render::pointer;
 
 /// Names the largest object in the API server's rejection of a snapshot, so that the user can fix it.
 #[must_use]

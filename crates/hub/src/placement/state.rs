@@ -6,11 +6,11 @@ use std::time::Duration;
 
 use windlass_cluster::ApiError;
 use windlass_gates::{Class, Problem};
+use windlass_objects::manifest::ManifestId;
 use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::planner::protection::Protected;
 use windlass_plan::selection::outcome::Selection;
 use windlass_plan::workloads::Workloads;
-use windlass_render::manifest::ManifestId;
 
 use crate::fleet_changes::FleetChangeCounts;
 

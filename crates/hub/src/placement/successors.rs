@@ -10,10 +10,10 @@ use windlass_api::registry::keys;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_cluster::ApiError;
 use windlass_cluster::error::none_if_refused;
+use windlass_objects::deletion::Cause;
 use windlass_plan::left_apps::{self, AppIdentity};
 use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::removal::{self, deleted_placement};
-use windlass_render::deletion::Cause;
 
 use super::actor::Actor;
 

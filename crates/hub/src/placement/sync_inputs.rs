@@ -11,9 +11,9 @@ use std::sync::Arc;
 
 use windlass_api::ObjectKey;
 use windlass_api::gitops::GitOpsTool;
+use windlass_objects::fields::app_of;
+use windlass_objects::manifest::ManifestId;
 use windlass_plan::selection::outcome::Selection;
-use windlass_render::fields::app_of;
-use windlass_render::manifest::ManifestId;
 use windlass_status::digest::Digest;
 
 use crate::select::tool_write::ToolWrite;

@@ -10,12 +10,12 @@ use windlass_api::ObjectKey;
 use windlass_api::registry::keys;
 use windlass_api::scoped::{Binding, Snapshot};
 use windlass_cluster::ApiError;
+use windlass_objects::deletion::Cause;
+use windlass_objects::secret_values::SecretValues;
 use windlass_plan::planner::bindings::BindingPlan;
 use windlass_plan::planner::policy::PolicyPlan;
 use windlass_plan::planner::resource_snapshots::SnapshotPlan;
 use windlass_plan::{removal, snapshots};
-use windlass_render::deletion::Cause;
-use windlass_render::secret_values::SecretValues;
 
 use super::actor::Actor;
 use super::snapshot_marks;

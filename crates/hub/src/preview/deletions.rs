@@ -21,15 +21,15 @@ use windlass_api::ObjectKey;
 use windlass_api::collections::StableSort;
 use windlass_api::placement::ResourceIdentifier;
 use windlass_api::scoped::Placement;
-use windlass_plan::identifier::identifier_of;
-use windlass_plan::works::retain::{contains, expected_contents};
-use windlass_render::deletion::facts::{DeletionFacts, HubFacts, SurveyFacts};
-use windlass_render::deletion::{
+use windlass_objects::deletion::facts::{DeletionFacts, HubFacts, SurveyFacts};
+use windlass_objects::deletion::{
     Cause, Contents, Hold, Protection, Verdict, Want, decide_deletion, is_container, is_job,
     is_kept, may_hold_data_without_claims,
 };
-use windlass_render::manifest::{Manifest, ManifestId};
-use windlass_render::volumes::is_volume;
+use windlass_objects::manifest::{Manifest, ManifestId};
+use windlass_objects::volumes::is_volume;
+use windlass_plan::identifier::identifier_of;
+use windlass_plan::works::retain::{contains, expected_contents};
 
 use self::data::has_created;
 use self::dropped::{ClusterDrops, DroppedObject};

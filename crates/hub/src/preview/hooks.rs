@@ -6,12 +6,12 @@ use std::sync::Arc;
 use serde::Serialize;
 use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::scoped::Binding;
+use windlass_objects::hooks::{Hook, HookEvent, HookPhase, HookTrigger};
+use windlass_objects::manifest::Manifest;
 use windlass_plan::overrides::resolved::Lists;
 use windlass_plan::planner::DesiredPlacement;
 use windlass_plan::planner::protection::is_protected;
 use windlass_plan::removal::{selected, skips_delete_hooks, wants_abandon};
-use windlass_render::hooks::{Hook, HookEvent, HookPhase, HookTrigger};
-use windlass_render::manifest::Manifest;
 use windlass_status::defaults::EffectiveApply;
 
 use super::division::ReplicaCountsByCluster;

@@ -14,6 +14,8 @@ use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_api::status_copy::ClusterResourcePlacementStatus;
 use windlass_cluster::error::{none_if_refused, none_if_refused_or_missing};
 use windlass_cluster::{ApiError, CacheSet, Discovery, clock};
+use windlass_objects::manifest::Manifest;
+use windlass_objects::{Placed, placed};
 use windlass_plan::identifier::identifier_in;
 use windlass_plan::overrides::resolved::{Resolved, placement_key};
 use windlass_plan::planner::empty_policy::held_policy_message;
@@ -29,8 +31,6 @@ use windlass_plan::selection::outcome::Selection;
 use windlass_plan::selection::renders::{Listing, Renders};
 use windlass_plan::selection::rules::ApiFilter;
 use windlass_plan::snapshots::Groups;
-use windlass_render::manifest::Manifest;
-use windlass_render::{Placed, placed};
 use windlass_rollout::run::is_initialized;
 
 use super::HubState;

@@ -16,8 +16,8 @@ use windlass_api::binding::BindingState;
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::DeletePropagationPolicy;
 use windlass_api::{Time, labels};
+use windlass_objects::manifest::Manifest;
 use windlass_plan::selection::error::SelectError;
-use windlass_render::manifest::Manifest;
 
 use super::gates::GateState;
 use super::{Blame, Change, Deleting, End, Fate, Outcome, timing_warning};

@@ -10,6 +10,7 @@ use windlass_api::collections::CollectMap;
 use windlass_api::scoped::Binding;
 use windlass_api::values;
 use windlass_migrate::snapshot::ResourceHashes;
+use windlass_objects::manifest::Manifest;
 use windlass_plan::content::Content;
 use windlass_plan::identifier::identifier;
 use windlass_plan::loaded::LoadedAssignment;
@@ -19,7 +20,6 @@ use windlass_plan::render;
 use windlass_plan::render::{Origin, Refusal};
 use windlass_plan::selection::outcome::Selection;
 use windlass_plan::snapshots::LatestSnapshot;
-use windlass_render::manifest::Manifest;
 use windlass_scheduler::Schedule;
 use windlass_status::digest::Digest;
 

@@ -12,14 +12,14 @@ use windlass_api::pull::Work;
 use windlass_api::registry::keys;
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::{ApiError, Writer};
+use windlass_objects::manifest::Manifest;
+use windlass_objects::secret_values::ValuesSecret;
 use windlass_plan::works::meta::{WorkMeta, is_current};
 use windlass_plan::works::packs::objects_of;
 use windlass_plan::works::plan::{Act, DesiredWorks, Item, Plan, build, plan};
 use windlass_plan::works::read::{Reading, Seen, read};
 use windlass_plan::works::restarts::{PendingRestarts, SentWorks, needs_staging, stage_checksums};
 use windlass_plan::works::retain::Carried;
-use windlass_render::manifest::Manifest;
-use windlass_render::secret_values::ValuesSecret;
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
 

@@ -3,7 +3,7 @@
 //! The agent deletes nothing because of a Work, so the hub writes them in a plain layout, and deletes them without
 //! waiting. The head is written last: the agent takes a desired state only when it has all the Works that it lists.
 //!
-//! The Works refer to the values of their Secrets ([`windlass_render::secret_values`]).
+//! The Works refer to the values of their Secrets ([`windlass_objects::secret_values`]).
 
 use std::sync::Arc;
 
@@ -17,13 +17,13 @@ use windlass_api::pull::Work;
 use windlass_api::registry::keys;
 use windlass_api::{ObjectKey, finalizers, labels};
 use windlass_cluster::ApiError;
+use windlass_objects::pointer;
+use windlass_objects::secret_values::{SecretValues, ValuesSecret, conceal, values_digest};
+use windlass_objects::sync::State;
 use windlass_plan::works::agent::order::OrderId;
 use windlass_plan::works::agent::question::Answer;
 use windlass_plan::works::meta::{WorkMeta, is_current, written};
 use windlass_plan::works::plan::{Act, DesiredWorks, Item, Plan, build_work_with_packer};
-use windlass_render::pointer;
-use windlass_render::secret_values::{SecretValues, ValuesSecret, conceal, values_digest};
-use windlass_render::sync::State;
 
 use super::abandon::abandon;
 use super::deliver::Pull;

@@ -16,10 +16,10 @@ use kube::ResourceExt;
 use windlass_api::pull::{Work, WorkloadTemplate};
 use windlass_api::raw::RawObject;
 use windlass_cluster::{ApiError, Writer};
+use windlass_objects::deletion::{Cause, Permit};
+use windlass_objects::manifest::{Manifest, ManifestId};
 use windlass_plan::works::meta::WorkMeta;
 use windlass_plan::works::retain::{Carried, is_reported};
-use windlass_render::deletion::{Cause, Permit};
-use windlass_render::manifest::{Manifest, ManifestId};
 
 use super::abandon::abandon;
 use super::deliver::Pull;

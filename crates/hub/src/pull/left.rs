@@ -12,7 +12,7 @@ use windlass_api::member::LeftData;
 use windlass_api::registry::keys;
 use windlass_api::{ObjectKey, names};
 use windlass_cluster::ApiError;
-use windlass_render::manifest::ManifestId;
+use windlass_objects::manifest::ManifestId;
 
 use super::deliver::Pull;
 use crate::caches::works::PullCaches;

@@ -6,9 +6,9 @@ use std::sync::{Arc, OnceLock};
 use parking_lot::Mutex;
 use serde_json::Value;
 use windlass_api::raw::stored_size;
+use windlass_objects::manifest::Manifest;
+use windlass_objects::secret_values::concealed_manifest;
 use windlass_plan::works::packs::pack;
-use windlass_render::manifest::Manifest;
-use windlass_render::secret_values::concealed_manifest;
 use windlass_status::digest::Digest;
 
 /// A pack is about this many times smaller than its objects.

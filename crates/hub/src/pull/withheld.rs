@@ -6,9 +6,9 @@ use std::sync::Arc;
 
 use windlass_api::ObjectKey;
 use windlass_cluster::ApiError;
+use windlass_objects::manifest::Manifest;
+use windlass_objects::{chart_crds, generated};
 use windlass_plan::works::withheld::{is_refused, keep_placed, preserve_generated_values};
-use windlass_render::manifest::Manifest;
-use windlass_render::{chart_crds, generated};
 
 use super::deliver::Pull;
 

@@ -14,12 +14,12 @@ use windlass_api::{ObjectKey, PLACEMENT_GROUP};
 use windlass_cluster::client::dynamic_api;
 use windlass_cluster::writer::escape_name;
 use windlass_cluster::{ApiError, Cache};
+use windlass_objects::manifest::Manifest;
 use windlass_plan::planner::protection::{Protected, missing};
 use windlass_plan::selection::chosen::Meta;
 use windlass_plan::selection::interest::Object;
 use windlass_plan::selection::written::is_created_for;
 use windlass_plan::snapshots::Group;
-use windlass_render::manifest::Manifest;
 
 use super::Resources;
 use crate::caches::metadata::{apis_for_namespaces, is_version_cached, list_all};

@@ -10,12 +10,12 @@ use parking_lot::Mutex;
 use windlass_api::ObjectKey;
 use windlass_cluster::ApiError;
 use windlass_migrate::snapshot::Edition;
+use windlass_objects::manifest::ManifestId;
 use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::record::REPLICAS;
 use windlass_plan::selection::outcome::Selection;
 use windlass_plan::snapshots::Group;
 use windlass_plan::workloads::{Scale, Workloads, any_asks, needing_definitions};
-use windlass_render::manifest::ManifestId;
 
 use super::{Resources, crd_kind};
 

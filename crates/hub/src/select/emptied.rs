@@ -14,6 +14,7 @@ use windlass_api::ObjectKey;
 use windlass_api::scoped::Placement;
 use windlass_cluster::ApiError;
 use windlass_cluster::discovery::KnownKind;
+use windlass_objects::manifest::{Manifest, ManifestId};
 use windlass_plan::planner::protection::level;
 use windlass_plan::selection::emptied::{
     DeselectedObjectsOnHub, EmptySelectionEdit, deselected_objects_on_hub,
@@ -22,7 +23,6 @@ use windlass_plan::selection::held::{Judge, Sighting};
 use windlass_plan::selection::matcher;
 use windlass_plan::selection::outcome::Selection;
 use windlass_plan::snapshots::Group;
-use windlass_render::manifest::{Manifest, ManifestId};
 
 use super::held::PlacementWatches;
 use super::reconcile::kind_of;

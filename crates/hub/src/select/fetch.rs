@@ -16,6 +16,7 @@ use windlass_cluster::writer::escape_name;
 use windlass_cluster::{ApiError, Cache};
 use windlass_member::ignored::{self, without_replicas};
 use windlass_migrate::snapshot::Former;
+use windlass_objects::manifest::{Manifest, ManifestId, Source};
 use windlass_plan::selection::chosen::{Chosen, Meta};
 use windlass_plan::selection::error::SelectError;
 use windlass_plan::selection::forms::forms;
@@ -23,7 +24,6 @@ use windlass_plan::selection::left_out::LeftOut;
 use windlass_plan::selection::rules::ApiFilter;
 use windlass_plan::selection::written::Written;
 use windlass_plan::selection::{authored, counts, proposed, renders, sanitise};
-use windlass_render::manifest::{Manifest, ManifestId, Source};
 
 use super::tool_write::ToolWrite;
 

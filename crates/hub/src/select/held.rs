@@ -18,6 +18,8 @@ use windlass_cluster::client::dynamic_api;
 use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_cluster::{ApiError, Cache};
 use windlass_migrate::snapshot::Edition;
+use windlass_objects::is_vouched;
+use windlass_objects::manifest::{Manifest, ManifestId};
 use windlass_plan::content::sources_of;
 use windlass_plan::planner::protection::{Protected, is_protected, missing};
 use windlass_plan::planner::status::selected_before;
@@ -26,8 +28,6 @@ use windlass_plan::selection::held::{self, Judge, Sighting, Verdict, Why};
 use windlass_plan::selection::outcome::Selection;
 use windlass_plan::selection::{matcher, sanitise};
 use windlass_plan::snapshots::Group;
-use windlass_render::is_vouched;
-use windlass_render::manifest::{Manifest, ManifestId};
 
 use super::stored::is_hash_of;
 use super::{Resources, crd_kind};

@@ -8,6 +8,8 @@ use windlass_api::ObjectKey;
 use windlass_api::placement::{ResourceIdentifier, SelectionScope};
 use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{ApiError, Cache};
+use windlass_objects::manifest::ManifestId;
+use windlass_objects::reserved_namespace_advice;
 use windlass_plan::selection::chosen::{Chosen, Meta};
 use windlass_plan::selection::error::SelectError;
 use windlass_plan::selection::interest::Interest;
@@ -15,8 +17,6 @@ use windlass_plan::selection::left_out::{LeftOut, Reason};
 use windlass_plan::selection::matcher::{Choice, Term, is_namespace};
 use windlass_plan::selection::proposed;
 use windlass_plan::selection::rules::is_endpoints;
-use windlass_render::manifest::ManifestId;
-use windlass_render::reserved_namespace_advice;
 
 use super::watches::WatchReliability;
 use super::{ResourcesInner, api_service_kind, crd_kind};

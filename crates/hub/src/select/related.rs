@@ -11,9 +11,9 @@ use windlass_cluster::ApiError;
 use windlass_cluster::client::dynamic_api;
 use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_cluster::writer::escape_name;
+use windlass_objects::manifest::ManifestId;
 use windlass_plan::related::{SelectedApp, cluster_role_of};
 use windlass_plan::selection::outcome::Selection;
-use windlass_render::manifest::ManifestId;
 
 use super::{Resources, crd_kind};
 

@@ -25,12 +25,12 @@ use windlass_api::scoped::Snapshot;
 use windlass_cluster::ApiError;
 use windlass_member::ignored::{self, without_replicas};
 use windlass_migrate::snapshot::{Edition, is_former_hash};
+use windlass_objects::manifest::{Manifest, ManifestId};
+use windlass_objects::secret_values::concealed;
 use windlass_plan::selection::left_out::LeftOut;
 use windlass_plan::selection::outcome::Selection;
 use windlass_plan::selection::{sanitise, waiting};
 use windlass_plan::snapshots::Group;
-use windlass_render::manifest::{Manifest, ManifestId};
-use windlass_render::secret_values::concealed;
 use windlass_status::digest::Digest;
 
 use super::Resources;

@@ -12,9 +12,9 @@ use windlass_api::registry::keys;
 use windlass_api::scoped::Placement;
 use windlass_cluster::ApiError;
 use windlass_cluster::error::none_if_refused;
+use windlass_objects::manifest::{Manifest, ManifestId};
 use windlass_plan::selection::chosen::Meta;
 use windlass_plan::selection::tool_objects::{ToolLookup, ToolMarks, ToolObjects};
-use windlass_render::manifest::{Manifest, ManifestId};
 
 use super::{Resources, ResourcesInner, id_of};
 

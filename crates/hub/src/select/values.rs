@@ -1,4 +1,4 @@
-//! Gives the envelopes of apps and Addons the values of their Secrets ([`windlass_render::secret_values`]).
+//! Gives the envelopes of apps and Addons the values of their Secrets ([`windlass_objects::secret_values`]).
 //!
 //! | the values of an envelope | result |
 //! |---|---|
@@ -10,12 +10,12 @@
 use std::sync::Arc;
 
 use windlass_cluster::ApiError;
-use windlass_plan::selection::error::SelectError;
-use windlass_render::manifest::Manifest;
-use windlass_render::secret_values::{
+use windlass_objects::manifest::Manifest;
+use windlass_objects::secret_values::{
     SecretValues, ValuesSecret, concealed, first_with_foreign_references, first_with_references,
     has_references,
 };
+use windlass_plan::selection::error::SelectError;
 
 use super::{Resources, SelectionCaller};
 use crate::secret_values;

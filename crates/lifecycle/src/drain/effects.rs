@@ -7,7 +7,7 @@ use windlass_cluster::ApiError;
 use windlass_hub::preview::deletions::eviction::{
     DataRequest, JointEviction, PlacedObjects, SharedContainer,
 };
-use windlass_render::deletion::is_crd;
+use windlass_objects::deletion::is_crd;
 
 use super::survey::{
     BoundPlacement, DrainPlan, PlacementToDrain, RemainingPlacement, RemainingReason, SharedWith,

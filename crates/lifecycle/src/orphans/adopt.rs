@@ -18,8 +18,8 @@ use windlass_frontend::member_credentials::Credentials;
 use windlass_frontend::stdio::print_line;
 use windlass_frontend::{Failure, suggest};
 use windlass_hub::caches::scoped::api_in;
+use windlass_objects::revision::Record;
 use windlass_plan::selection::rules::ApiFilter;
-use windlass_render::revision::Record;
 
 use super::OrphanOptions;
 use super::find::{Orphan, find};
@@ -210,7 +210,7 @@ fn content_record(orphan: &Orphan) -> Record {
 #[cfg(test)]
 mod tests {
     use serde_json::json;
-    use windlass_render::manifest::Manifest;
+    use windlass_objects::manifest::Manifest;
 
     use super::*;
 

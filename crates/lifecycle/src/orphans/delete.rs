@@ -16,7 +16,7 @@ use windlass_frontend::member_credentials::Credentials;
 use windlass_frontend::objects::owned_by;
 use windlass_frontend::stdio::print_line;
 use windlass_member::{Member, MemberOptions, Order, Removal, RemovalAction, RemovalPreview};
-use windlass_render::sync::State;
+use windlass_objects::sync::State;
 
 use super::find::{Orphan, find};
 use super::new_owners::NewOwnerCandidates;

@@ -18,9 +18,9 @@ use windlass_frontend::kubernetes::ApiErrorContext;
 use windlass_frontend::member_clusters::{Members, Use, unanswered};
 use windlass_frontend::{Failure, objects};
 use windlass_member::claim;
+use windlass_objects::revision::text_of;
 use windlass_plan::works::agent::DeliveryKind;
 use windlass_plan::works::names::placements_of;
-use windlass_render::revision::text_of;
 
 use super::FIELD_MANAGER;
 use super::ownership::{self, ownership_lock_conflict};

@@ -7,9 +7,9 @@ use kube::{Client, ResourceExt};
 use serde_json::Value;
 use windlass_api::ObjectKey;
 use windlass_hub::secret_values;
+use windlass_objects::manifest::Manifest;
+use windlass_objects::secret_values::{ValuesSecret, first_with_references};
 use windlass_plan::works::packs;
-use windlass_render::manifest::Manifest;
-use windlass_render::secret_values::{ValuesSecret, first_with_references};
 
 use super::compare::{Differences, LiveObject, diff_against_live};
 use crate::restore::kept::ClusterKeptVersion;

@@ -9,8 +9,8 @@ use serde_json::{Value, json};
 use windlass_member::compare::differing_paths;
 use windlass_member::extract::manifest_of;
 use windlass_member::object::has_hash_of;
-use windlass_render::generated::manifests_with_placed_values;
-use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_objects::generated::manifests_with_placed_values;
+use windlass_objects::manifest::{Manifest, ManifestId};
 
 /// The changes that the hub's version would make on a cluster.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]

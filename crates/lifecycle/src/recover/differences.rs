@@ -12,9 +12,9 @@ use windlass_frontend::kubernetes::get_object;
 use windlass_frontend::member_clusters::{Members, Use, unanswered};
 use windlass_member::inventory::id_of;
 use windlass_member::object::FIELD_MANAGER;
+use windlass_objects::manifest::{Manifest, ManifestId};
+use windlass_objects::revision::{Record, text_of};
 use windlass_plan::works::names as works;
-use windlass_render::manifest::{Manifest, ManifestId};
-use windlass_render::revision::{Record, text_of};
 use windlass_status::digest::Digest;
 
 use super::agent;

@@ -4,10 +4,10 @@ use serde_json::Value;
 use windlass_api::registry::keys::DIVIDED_FIELD;
 use windlass_api::scoped::Binding;
 use windlass_frontend::stdio::print_line;
+use windlass_objects::replicas::divided_field;
 use windlass_plan::binding_status::kept::kept_record;
 use windlass_plan::record::{FAILED_OVER, shares_of};
 use windlass_plan::shares::key_of;
-use windlass_render::replicas::divided_field;
 
 use crate::restore::RestoredObject;
 

@@ -13,15 +13,15 @@ use windlass_api::scoped::Binding;
 use windlass_cluster::{CacheSet, clock};
 use windlass_frontend::kubernetes::wait::SYNC_TIMEOUT;
 use windlass_hub::caches::overrides::Overrides;
+use windlass_objects::Confinement;
+use windlass_objects::manifest::Manifest;
+use windlass_objects::secret_values::first_with_references;
 use windlass_plan::content::Content;
 use windlass_plan::loaded::LoadedAssignment;
 use windlass_plan::overrides::missing::Missing;
 use windlass_plan::owner::{named_by, placement_of};
 use windlass_plan::render::Refusal;
 use windlass_plan::selection::rules::ApiFilter;
-use windlass_render::Confinement;
-use windlass_render::manifest::Manifest;
-use windlass_render::secret_values::first_with_references;
 
 use crate::restore::kept::ClusterKeptVersion;
 use crate::restore::snapshots::{master_snapshot_key, read_content};

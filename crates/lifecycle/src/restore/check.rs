@@ -11,11 +11,11 @@ use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, PLACEMENT_GROUP};
 use windlass_frontend::suggest;
 use windlass_hub::preview::{self, Proposal};
+use windlass_objects::manifest::ManifestId;
+use windlass_objects::replicas::divided_field;
 use windlass_plan::selection::interest::{Interest, Object as Candidate};
 use windlass_plan::selection::matcher;
 use windlass_plan::selection::rules::ApiFilter;
-use windlass_render::manifest::ManifestId;
-use windlass_render::replicas::divided_field;
 
 use super::RestoredObject;
 

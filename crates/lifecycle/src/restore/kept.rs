@@ -5,9 +5,9 @@ use windlass_api::ObjectKey;
 use windlass_api::registry::condition_types::VERSION_KEPT;
 use windlass_api::scoped::Binding;
 use windlass_frontend::suggest;
+use windlass_objects::revision::{Record, ReplicaCountsRevision, Revision};
 use windlass_plan::binding_status::kept::kept_record;
 use windlass_plan::owner::{named_by, placement_of};
-use windlass_render::revision::{Record, ReplicaCountsRevision, Revision};
 use windlass_status::conditions::find;
 
 /// A cluster that keeps a placement version that the hub does not know.

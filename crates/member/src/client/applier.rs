@@ -11,7 +11,7 @@ use serde_json::Value;
 use windlass_api::labels;
 use windlass_cluster::error::is_schema_mismatch;
 use windlass_cluster::{ApiError, Writer};
-use windlass_render::manifest::ManifestId;
+use windlass_objects::manifest::ManifestId;
 
 use crate::rules::marks::{annotation, as_json, is_managed_only_by};
 use crate::rules::schema::Schema;

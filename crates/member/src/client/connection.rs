@@ -15,9 +15,9 @@ use serde_json::Value;
 use windlass_api::work::AppliedResourceMeta;
 use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{ApiError, Discovery, Gate, Writer};
-use windlass_render::manifest::ManifestId;
-use windlass_render::services::resolves_sidecar_ports;
-use windlass_render::volumes::Owner;
+use windlass_objects::manifest::ManifestId;
+use windlass_objects::services::resolves_sidecar_ports;
+use windlass_objects::volumes::Owner;
 
 use crate::client::applier::Applier;
 use crate::client::writer::MemberWriter;

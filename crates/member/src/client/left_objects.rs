@@ -9,8 +9,8 @@ use windlass_api::ObjectKey;
 use windlass_api::registry::keys;
 use windlass_api::work::{AppliedResourceMeta, AppliedWork, AppliedWorkSpec, Origin};
 use windlass_cluster::ApiError;
-use windlass_render::manifest::ManifestId;
-use windlass_render::revision::version_of;
+use windlass_objects::manifest::ManifestId;
+use windlass_objects::revision::version_of;
 
 use crate::client::works::{AppliedWorkStore, LEFT_SUFFIX};
 use crate::client::writer::MemberWriter;

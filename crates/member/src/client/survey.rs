@@ -9,12 +9,12 @@ use kube::core::{ApiResource, DynamicObject};
 use windlass_cluster::ApiError;
 use windlass_cluster::client::dynamic_api;
 use windlass_cluster::error::none_if_refused;
-use windlass_render::data::AffectedVolumes;
-use windlass_render::deletion::facts::{SurveyFacts, SurveyedFact};
-use windlass_render::deletion::{Contents, holds_data, is_container, is_crd, is_workload};
-use windlass_render::manifest::ManifestId;
-use windlass_render::pods;
-use windlass_render::volumes::{
+use windlass_objects::data::AffectedVolumes;
+use windlass_objects::deletion::facts::{SurveyFacts, SurveyedFact};
+use windlass_objects::deletion::{Contents, holds_data, is_container, is_crd, is_workload};
+use windlass_objects::manifest::ManifestId;
+use windlass_objects::pods;
+use windlass_objects::volumes::{
     CLAIM, DeletionCandidate, Owner, VOLUME, VolumeOrClaim, claim_prefixes, is_claim_of, is_volume,
 };
 

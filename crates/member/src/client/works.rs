@@ -15,9 +15,9 @@ use windlass_api::work::{
 };
 use windlass_cluster::cache::Similar;
 use windlass_cluster::{ApiError, Cache, CacheOptions, Change, Index};
-use windlass_render::hooks::record::HookRecord;
-use windlass_render::parent::{Parent, Rival, whose};
-use windlass_render::revision::{set_version, text_of, version_of};
+use windlass_objects::hooks::record::HookRecord;
+use windlass_objects::parent::{Parent, Rival, whose};
+use windlass_objects::revision::{set_version, text_of, version_of};
 
 use crate::client::writer::MemberWriter;
 use crate::rules::inventory::HANDED_OVER;

@@ -8,9 +8,9 @@ use serde::de::DeserializeOwned;
 use windlass_api::names::SERVICE_ACCOUNT;
 use windlass_api::work::AppliedWork;
 use windlass_cluster::{ApiError, Propagation, Writer};
-use windlass_render::cause::stuck::StuckPod;
-use windlass_render::deletion::Permit;
-use windlass_render::manifest::ManifestId;
+use windlass_objects::cause::stuck::StuckPod;
+use windlass_objects::deletion::Permit;
+use windlass_objects::manifest::ManifestId;
 
 use crate::rules::inventory::Inventory;
 

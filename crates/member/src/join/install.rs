@@ -152,9 +152,9 @@ const KIND: &str = "deleting this CustomResourceDefinition also deletes all Appl
 
 #[cfg(test)]
 mod tests {
-    use windlass_render::manifest::Manifest;
+    use windlass_objects::manifest::Manifest;
 
-    use windlass_render::manifest::is_own;
+    use windlass_objects::manifest::is_own;
 
     use super::*;
 

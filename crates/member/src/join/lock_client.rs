@@ -17,7 +17,7 @@ use windlass_api::work::AppliedWork;
 use windlass_cluster::error::none_if_refused;
 use windlass_cluster::gate::NOT_LEADER;
 use windlass_cluster::{ApiError, clock, version};
-use windlass_render::manifest::ManifestId;
+use windlass_objects::manifest::ManifestId;
 
 use crate::client::connection::MemberApiConnection;
 use crate::client::works::AppliedWorkStore;

@@ -7,8 +7,8 @@ use k8s_openapi::api::core::v1::{Namespace, Node, Pod};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ObjectMeta;
 use kube_derive::Resource;
 use serde::{Deserialize, Deserializer};
-use windlass_render::cause::crash::PodCrashes;
-use windlass_render::manifest::ManifestId;
+use windlass_objects::cause::crash::PodCrashes;
+use windlass_objects::manifest::ManifestId;
 
 use super::usage::{ResourceQuantities, TrackedAmounts, Usage};
 use crate::rules::pods::workload_of;

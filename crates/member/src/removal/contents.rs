@@ -13,11 +13,11 @@ use windlass_api::work::AppliedResourceMeta;
 use windlass_cluster::client::dynamic_api;
 use windlass_cluster::discovery::AllKinds;
 use windlass_cluster::{ApiError, Discovery};
-use windlass_render::added::{self, is_controller_managed_kind};
-use windlass_render::deletion::facts::SurveyFacts;
-use windlass_render::deletion::{Contents, has_keep_mark};
-use windlass_render::manifest::ManifestId;
-use windlass_render::volumes::{CLAIM, Owner, VOLUME, may_be_stateful_set_claim};
+use windlass_objects::added::{self, is_controller_managed_kind};
+use windlass_objects::deletion::facts::SurveyFacts;
+use windlass_objects::deletion::{Contents, has_keep_mark};
+use windlass_objects::manifest::ManifestId;
+use windlass_objects::volumes::{CLAIM, Owner, VOLUME, may_be_stateful_set_claim};
 
 use crate::client::connection::{MemberApiConnection, served_kind};
 use crate::client::works::AppliedWorkStore;

@@ -4,17 +4,17 @@ use kube::core::DynamicObject;
 use windlass_api::registry::keys;
 use windlass_api::work::{AppliedResourceMeta, Origin};
 use windlass_cluster::ApiError;
-use windlass_render::chart_crds::is_minimum;
-use windlass_render::data::AffectedVolumes;
-use windlass_render::deletion::facts::{
+use windlass_objects::chart_crds::is_minimum;
+use windlass_objects::data::AffectedVolumes;
+use windlass_objects::deletion::facts::{
     DeletionFacts, ObjectFacts, OwnerFacts, SurveyFacts, SurveyedFact,
 };
-use windlass_render::deletion::{
+use windlass_objects::deletion::{
     Cause, Contents, Rollout, Verdict, decide_deletion, is_container, is_kept, is_pod_dependency,
 };
-use windlass_render::manifest::{ManifestId, is_own};
-use windlass_render::revision::{Record, text_of};
-use windlass_render::volumes::VolumeOrClaim;
+use windlass_objects::manifest::{ManifestId, is_own};
+use windlass_objects::revision::{Record, text_of};
+use windlass_objects::volumes::VolumeOrClaim;
 
 use crate::client::survey::DeletionSurvey;
 use crate::removal::ownership_transfer::InventoryObject;

@@ -4,9 +4,9 @@
 use kube::ResourceExt;
 use windlass_api::work::{AppliedResourceMeta, AppliedWork};
 use windlass_cluster::ApiError;
-use windlass_render::deletion::{Hold, Protection, Verdict, is_container, is_workload};
-use windlass_render::hooks::Hook;
-use windlass_render::manifest::ManifestId;
+use windlass_objects::deletion::{Hold, Protection, Verdict, is_container, is_workload};
+use windlass_objects::hooks::Hook;
+use windlass_objects::manifest::ManifestId;
 
 use crate::client::connection::MemberApiConnection;
 use crate::client::survey::DeletionSurvey;

@@ -3,10 +3,10 @@
 
 use windlass_api::text;
 use windlass_api::work::{AppliedWork, Origin};
-use windlass_render::hooks::HookEvent;
-use windlass_render::hooks::late::LateHookChoice;
-use windlass_render::hooks::record::HookRecord;
-use windlass_render::manifest::ManifestId;
+use windlass_objects::hooks::HookEvent;
+use windlass_objects::hooks::late::LateHookChoice;
+use windlass_objects::hooks::record::HookRecord;
+use windlass_objects::manifest::ManifestId;
 
 use crate::removal::order::is_built_in_workload;
 use crate::removal::remover::Removal;

@@ -3,7 +3,7 @@
 use kube::ResourceExt;
 use windlass_api::work::AppliedResourceMeta;
 use windlass_cluster::ApiError;
-use windlass_render::deletion::Verdict;
+use windlass_objects::deletion::Verdict;
 
 use crate::client::left_objects::LeftObjects;
 use crate::client::survey::DeletionSurvey;

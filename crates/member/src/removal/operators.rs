@@ -4,9 +4,9 @@
 use std::collections::{BTreeSet, HashSet};
 
 use serde_json::Value;
-use windlass_render::deletion::{is_crd, is_pod_dependency};
-use windlass_render::manifest::ManifestId;
-use windlass_render::pods::{items, pod_depends_on};
+use windlass_objects::deletion::{is_crd, is_pod_dependency};
+use windlass_objects::manifest::ManifestId;
+use windlass_objects::pods::{items, pod_depends_on};
 use windlass_status::health::is_custom;
 
 const RBAC: &str = "rbac.authorization.k8s.io";

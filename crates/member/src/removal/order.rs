@@ -12,9 +12,9 @@ use std::collections::HashSet;
 
 use kube::ResourceExt;
 use kube::core::DynamicObject;
-use windlass_render::deletion::{can_block_other_objects, is_container, is_crd, is_workload};
-use windlass_render::manifest::ManifestId;
-use windlass_render::volumes::VOLUME;
+use windlass_objects::deletion::{can_block_other_objects, is_container, is_crd, is_workload};
+use windlass_objects::manifest::ManifestId;
+use windlass_objects::volumes::VOLUME;
 
 use crate::rules::removal_delay::DependencyNeed;
 use crate::rules::waves::{LAST, WEBHOOKS, wave};

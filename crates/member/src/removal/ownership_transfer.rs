@@ -15,11 +15,11 @@ use kube::core::{ApiResource, DynamicObject};
 use windlass_api::ObjectKey;
 use windlass_api::work::{AppliedResourceMeta, AppliedWork};
 use windlass_cluster::{ApiError, clock};
-use windlass_render::deletion::is_container;
-use windlass_render::hooks::record::HookRecord;
-use windlass_render::manifest::Manifest;
-use windlass_render::parent::{Parent, whose};
-use windlass_render::revision::version_of;
+use windlass_objects::deletion::is_container;
+use windlass_objects::hooks::record::HookRecord;
+use windlass_objects::manifest::Manifest;
+use windlass_objects::parent::{Parent, whose};
+use windlass_objects::revision::version_of;
 
 use crate::client::connection::MemberApiConnection;
 use crate::client::works::{AppliedWorkStore, other_cluster_conflict};

@@ -10,10 +10,10 @@ use windlass_api::collections::StableSort;
 use windlass_api::names::member_namespace;
 use windlass_api::work::AppliedResourceMeta;
 use windlass_cluster::ApiError;
-use windlass_render::deletion::facts::{DeletionFacts, SurveyFacts};
-use windlass_render::deletion::{Contents, Hold, Verdict, decide_deletion, has_contents};
-use windlass_render::manifest::ManifestId;
-use windlass_render::revision::Record;
+use windlass_objects::deletion::facts::{DeletionFacts, SurveyFacts};
+use windlass_objects::deletion::{Contents, Hold, Verdict, decide_deletion, has_contents};
+use windlass_objects::manifest::ManifestId;
+use windlass_objects::revision::Record;
 
 use crate::client::survey::DeletionSurvey;
 use crate::client::works::other_cluster_conflict;

@@ -14,8 +14,8 @@ use kube::core::DynamicObject;
 use windlass_api::ObjectKey;
 use windlass_api::work::{AppliedResourceMeta, AppliedWork};
 use windlass_cluster::ApiError;
-use windlass_render::manifest::ManifestId;
-use windlass_render::parent::Parent;
+use windlass_objects::manifest::ManifestId;
+use windlass_objects::parent::Parent;
 
 use crate::client::connection::{MemberApiConnection, ServedObject};
 use crate::client::works::{AppliedWorkStore, other_cluster_conflict};

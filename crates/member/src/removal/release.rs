@@ -15,9 +15,9 @@ use windlass_api::registry::keys;
 use windlass_api::work::{AppliedResourceMeta, AppliedWork};
 use windlass_cluster::retry::ConflictRetry;
 use windlass_cluster::{ApiError, clock};
-use windlass_render::manifest::ManifestId;
-use windlass_render::parent::Parent;
-use windlass_render::sync::{Report, State};
+use windlass_objects::manifest::ManifestId;
+use windlass_objects::parent::Parent;
+use windlass_objects::sync::{Report, State};
 
 use crate::client::connection::MemberApiConnection;
 use crate::client::works::AppliedWorkStore;

@@ -8,10 +8,10 @@ use windlass_api::names::member_namespace;
 use windlass_api::work::{AppliedWork, RemovalMode};
 use windlass_cluster::ApiError;
 use windlass_cluster::discovery::KnownKind;
-use windlass_render::data::DataReport;
-use windlass_render::parent::whose;
-use windlass_render::revision::{Record, version_of};
-use windlass_render::sync::{Findings, Report, State};
+use windlass_objects::data::DataReport;
+use windlass_objects::parent::whose;
+use windlass_objects::revision::{Record, version_of};
+use windlass_objects::sync::{Findings, Report, State};
 
 use crate::client::connection::MemberApiConnection;
 use crate::client::left_objects::LeftObjects;

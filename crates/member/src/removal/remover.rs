@@ -8,10 +8,10 @@ use kube::core::DynamicObject;
 use windlass_api::conditions::ManifestReason;
 use windlass_api::work::{AppliedResourceMeta, RemovalMode};
 use windlass_cluster::{ApiError, clock};
-use windlass_render::deletion::{Hold, contains, is_container, is_crd};
-use windlass_render::hooks::late::LateHooks;
-use windlass_render::manifest::{ManifestId, Problem};
-use windlass_render::sync::{Report, State};
+use windlass_objects::deletion::{Hold, contains, is_container, is_crd};
+use windlass_objects::hooks::late::LateHooks;
+use windlass_objects::manifest::{ManifestId, Problem};
+use windlass_objects::sync::{Report, State};
 
 use crate::client::connection::MemberApiConnection;
 use crate::client::survey::DeletionSurvey;

@@ -9,10 +9,10 @@ use windlass_api::ObjectKey;
 use windlass_api::registry::keys;
 use windlass_api::work::Origin;
 use windlass_cluster::{ApiError, Propagation};
-use windlass_render::deletion::facts::SurveyFacts;
-use windlass_render::deletion::{Cause, Hold, Permit, Verdict, is_container, is_crd};
-use windlass_render::manifest::ManifestId;
-use windlass_render::volumes::CLAIM;
+use windlass_objects::deletion::facts::SurveyFacts;
+use windlass_objects::deletion::{Cause, Hold, Permit, Verdict, is_container, is_crd};
+use windlass_objects::manifest::ManifestId;
+use windlass_objects::volumes::CLAIM;
 
 use crate::client::left_objects::LeftObjects;
 use crate::removal::contents::{ContainedObjects, DeletingWork, DryRunChanges, contents_of};

@@ -6,9 +6,9 @@ use std::time::Duration;
 use windlass_api::names::ADDON_PLACEMENT_PREFIX;
 use windlass_api::work::AppliedWork;
 use windlass_cluster::ApiError;
-use windlass_render::deletion::{Hold, Rollout};
-use windlass_render::hooks::record::HookRecord;
-use windlass_render::manifest::ManifestId;
+use windlass_objects::deletion::{Hold, Rollout};
+use windlass_objects::hooks::record::HookRecord;
+use windlass_objects::manifest::ManifestId;
 use windlass_status::digest::Digest;
 
 use crate::removal::wants::Wants;

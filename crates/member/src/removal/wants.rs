@@ -6,10 +6,10 @@ use std::sync::Arc;
 use futures::FutureExt;
 use futures::future::{BoxFuture, ready};
 use windlass_api::ObjectKey;
-use windlass_render::deletion::facts::HubFacts;
-use windlass_render::deletion::{Cause, Permit, Protection, Want};
-use windlass_render::manifest::ManifestId;
-use windlass_render::parent::Parent;
+use windlass_objects::deletion::facts::HubFacts;
+use windlass_objects::deletion::{Cause, Permit, Protection, Want};
+use windlass_objects::manifest::ManifestId;
+use windlass_objects::parent::Parent;
 
 /// What the hub knows about an object that a placement no longer places on a cluster.
 #[derive(Clone, Debug)]

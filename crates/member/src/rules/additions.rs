@@ -21,7 +21,7 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::ManagedFieldsEntry;
 use kube::core::DynamicObject;
 use serde_json::{Value, json};
 use windlass_api::collections::CollectMap;
-use windlass_render::manifest::Manifest;
+use windlass_objects::manifest::Manifest;
 use windlass_status::managed_fields::{Fields, lookup, unite};
 
 use crate::rules::admission::has_webhooks;

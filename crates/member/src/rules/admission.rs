@@ -3,8 +3,8 @@
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ManagedFieldsEntry;
 use kube::core::DynamicObject;
 use serde_json::{Value, json};
-use windlass_render::manifest::ManifestId;
-use windlass_render::pods::items;
+use windlass_objects::manifest::ManifestId;
+use windlass_objects::pods::items;
 use windlass_status::managed_fields::{is_user_tool, lookup};
 
 use crate::rules::marks::FIELD_MANAGER;

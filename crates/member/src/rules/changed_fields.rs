@@ -18,10 +18,10 @@ use serde_json::{Value, json};
 use windlass_api::placement::PatchDetail;
 use windlass_api::registry::keys;
 use windlass_api::text::cut_counted;
-use windlass_render::differences::{FieldDiffs, hide_values, redact};
-use windlass_render::generated::GeneratedFields;
-use windlass_render::manifest::{Manifest, ManifestId};
-use windlass_render::pointer;
+use windlass_objects::differences::{FieldDiffs, hide_values, redact};
+use windlass_objects::generated::GeneratedFields;
+use windlass_objects::manifest::{Manifest, ManifestId};
+use windlass_objects::pointer;
 use windlass_status::kubefleet::is_reserved;
 
 use crate::rules::marks::{as_json, is_uncompared, normalize_string_data};

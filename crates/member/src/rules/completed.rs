@@ -20,10 +20,10 @@ use kube::core::{DynamicObject, ResourceExt};
 use serde_json::{Value, json};
 use windlass_api::labels;
 use windlass_api::registry::keys;
-use windlass_render::deletion::is_crd;
-use windlass_render::fields::decode_base64_text;
-use windlass_render::manifest::{Manifest, ManifestId};
-use windlass_render::pointer;
+use windlass_objects::deletion::is_crd;
+use windlass_objects::fields::decode_base64_text;
+use windlass_objects::manifest::{Manifest, ManifestId};
+use windlass_objects::pointer;
 use windlass_status::digest::Digest;
 use windlass_status::managed_fields::{is_user_tool, lookup};
 

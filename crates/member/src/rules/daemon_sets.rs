@@ -8,8 +8,8 @@ use kube::ResourceExt;
 use kube::core::DynamicObject;
 use serde_json::{Value, json};
 use windlass_api::registry::keys;
-use windlass_render::manifest::ManifestId;
-use windlass_render::pointer;
+use windlass_objects::manifest::ManifestId;
+use windlass_objects::pointer;
 
 use crate::rules::marks::annotation;
 use crate::rules::schema::is_empty;

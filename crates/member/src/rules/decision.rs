@@ -24,7 +24,7 @@
 //! | matches the desired state, but its last apply is too old | | [`Refresh`](Action::Refresh) |
 //! | matches the desired state | | [`Keep`](Action::Keep) |
 //!
-//! An object that a component or a Runtime no longer desires. For placed objects, [`windlass_render::deletion`]
+//! An object that a component or a Runtime no longer desires. For placed objects, [`windlass_objects::deletion`]
 //! decides that, and whether one is recreated:
 //!
 //! | object on the cluster | policy | action |

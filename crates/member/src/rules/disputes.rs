@@ -8,9 +8,9 @@ use serde::{Deserialize, Serialize};
 use serde_json::Value;
 use windlass_api::registry::keys;
 use windlass_api::{labels, text};
-use windlass_render::differences::FieldDiffs;
-use windlass_render::manifest::{Manifest, ManifestId};
-use windlass_render::pointer;
+use windlass_objects::differences::FieldDiffs;
+use windlass_objects::manifest::{Manifest, ManifestId};
+use windlass_objects::pointer;
 use windlass_status::managed_fields::is_user_tool;
 
 use crate::rules::field_path::item_position;

@@ -14,7 +14,7 @@ use serde_json::{Map, Value, json};
 use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::labels;
 use windlass_api::registry::keys;
-use windlass_render::config;
+use windlass_objects::config;
 use windlass_status::managed_fields::{is_user_tool, lookup};
 
 use crate::rules::marks::{

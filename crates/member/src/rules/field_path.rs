@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
 use windlass_api::collections::StableSort;
-use windlass_render::pointer;
+use windlass_objects::pointer;
 use windlass_status::managed_fields::{Fields, lookup};
 
 use crate::rules::schema::{Schema, identity};

@@ -15,7 +15,7 @@ use std::borrow::Cow;
 
 use kube::core::DynamicObject;
 use serde_json::{Value, json};
-use windlass_render::manifest::Manifest;
+use windlass_objects::manifest::Manifest;
 use windlass_status::managed_fields::lookup;
 
 use crate::rules::admission::{SELECTORS, has_webhooks};

@@ -12,10 +12,10 @@ use std::borrow::Cow;
 use kube::core::DynamicObject;
 use serde_json::Value;
 use windlass_api::quantity;
-use windlass_render::deletion::is_crd;
-use windlass_render::forward::OneWay;
-use windlass_render::manifest::Manifest;
-use windlass_render::replicas::copy;
+use windlass_objects::deletion::is_crd;
+use windlass_objects::forward::OneWay;
+use windlass_objects::manifest::Manifest;
+use windlass_objects::replicas::copy;
 
 const SIZE: &str = "/spec/resources/requests/storage";
 const VERSIONS: &str = "/spec/versions";

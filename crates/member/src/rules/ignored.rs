@@ -12,9 +12,9 @@ use kube::core::DynamicObject;
 use serde_json::{Value, json};
 use windlass_api::placement::IgnoredDifferences;
 use windlass_api::registry::keys::{DIVIDE_REPLICAS, IGNORE_FIELD_MANAGERS, IGNORE_FIELDS};
-use windlass_render::manifest::{Manifest, ManifestId};
-use windlass_render::replicas::{autoscaler_target, covers, divided_field};
-use windlass_render::{ObjectId, config, ignore_rules};
+use windlass_objects::manifest::{Manifest, ManifestId};
+use windlass_objects::replicas::{autoscaler_target, covers, divided_field};
+use windlass_objects::{ObjectId, config, ignore_rules};
 use windlass_status::digest::Digest;
 
 use crate::rules::field_path::{self, FieldSelection};

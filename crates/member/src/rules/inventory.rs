@@ -3,7 +3,7 @@
 use std::collections::{HashMap, HashSet};
 
 use windlass_api::work::{AppliedResourceMeta, AppliedWork, Origin};
-use windlass_render::manifest::ManifestId;
+use windlass_objects::manifest::ManifestId;
 
 /// The ordinal of an object that was handed over, until a version of its new placement has contained it.
 pub(crate) const HANDED_OVER: i32 = -1;

@@ -15,9 +15,9 @@
 use kube::core::DynamicObject;
 use serde_json::Value;
 use windlass_api::work::AppliedResourceMeta;
-use windlass_render::availability::{Availability, holds};
-use windlass_render::deletion::is_job;
-use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_objects::availability::{Availability, holds};
+use windlass_objects::deletion::is_job;
+use windlass_objects::manifest::{Manifest, ManifestId};
 use windlass_status::digest::Digest;
 
 const TTL: &str = "/spec/ttlSecondsAfterFinished";

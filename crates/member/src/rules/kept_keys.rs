@@ -17,10 +17,10 @@ use kube::core::DynamicObject;
 use serde_json::Value;
 use windlass_api::registry::keys;
 use windlass_api::text;
-use windlass_render::fields::annotate;
-use windlass_render::manifest::Manifest;
-use windlass_render::pointer;
-use windlass_render::replicas::copy;
+use windlass_objects::fields::annotate;
+use windlass_objects::manifest::Manifest;
+use windlass_objects::pointer;
+use windlass_objects::replicas::copy;
 use windlass_status::managed_fields::is_user_tool;
 
 use crate::rules::marks::{FIELD_MANAGER, annotation, has_hash_of, is_outdated, is_subresource};
@@ -95,7 +95,7 @@ pub(crate) fn copy_into_manifest(
 /// Whether the object has another record than its manifest has got from [`copy_into_manifest`]. The apply that removes
 /// a record also takes the map back from its controller.
 pub(crate) fn is_record_outdated(sent: &Manifest, live: &DynamicObject) -> bool {
-    windlass_render::fields::annotation(&sent.object, keys::KEPT_KEYS)
+    windlass_objects::fields::annotation(&sent.object, keys::KEPT_KEYS)
         != annotation(live, keys::KEPT_KEYS)
 }
 

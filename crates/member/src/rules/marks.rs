@@ -11,7 +11,7 @@ use windlass_api::labels;
 use windlass_api::registry::keys;
 use windlass_api::work::AppliedWork;
 use windlass_migrate::placed_object::OBSOLETE_ANNOTATION;
-use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_objects::manifest::{Manifest, ManifestId};
 use windlass_status::digest::Digest;
 
 use crate::rules::released::ReleaseRecord;

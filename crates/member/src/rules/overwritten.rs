@@ -14,9 +14,9 @@
 use kube::ResourceExt;
 use kube::core::DynamicObject;
 use serde_json::{Map, Value};
-use windlass_render::differences::FieldDiffs;
-use windlass_render::manifest::ManifestId;
-use windlass_render::pointer;
+use windlass_objects::differences::FieldDiffs;
+use windlass_objects::manifest::ManifestId;
+use windlass_objects::pointer;
 use windlass_status::managed_fields::{Fields, lookup, unite};
 
 use crate::rules::changed_fields::FieldDiffer;

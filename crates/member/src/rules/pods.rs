@@ -1,7 +1,7 @@
 //! Which workload a Pod belongs to.
 
 use kube::core::ObjectMeta;
-use windlass_render::manifest::ManifestId;
+use windlass_objects::manifest::ManifestId;
 
 pub(crate) fn workload_of(pod: &ObjectMeta) -> Option<ManifestId> {
     let mut owners = pod.owner_references.iter().flatten();

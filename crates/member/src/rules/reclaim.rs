@@ -11,8 +11,8 @@ use kube::core::{DynamicObject, ResourceExt};
 use serde_json::{Value, json};
 use windlass_api::registry::keys;
 use windlass_api::{gitops, labels};
-use windlass_render::deletion::{has_keep_mark, holds_data};
-use windlass_render::manifest::ManifestId;
+use windlass_objects::deletion::{has_keep_mark, holds_data};
+use windlass_objects::manifest::ManifestId;
 use windlass_status::digest::Digest;
 use windlass_status::managed_fields::{Fields, lookup, unite};
 
@@ -225,7 +225,7 @@ fn untouched_fields(released: &Fields, others: &Fields, manifest: &Value) -> Fie
 
 #[cfg(test)]
 mod tests {
-    use windlass_render::revision::{Known, Record, Revision};
+    use windlass_objects::revision::{Known, Record, Revision};
 
     use super::*;
 

@@ -6,8 +6,8 @@ use kube::core::ObjectMeta;
 use serde::{Deserialize, Serialize};
 use windlass_api::labels;
 use windlass_api::registry::keys;
-use windlass_render::manifest::ManifestId;
-use windlass_render::revision::{Known, Record, Revision};
+use windlass_objects::manifest::ManifestId;
+use windlass_objects::revision::{Known, Record, Revision};
 use windlass_status::managed_fields::Fields;
 
 /// What the AppliedWork and the managed fields said about an object before its release.

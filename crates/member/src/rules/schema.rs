@@ -2,7 +2,7 @@
 //! which values are replaced as a whole, and which are quantities.
 
 use serde_json::Value;
-use windlass_render::manifest::ManifestId;
+use windlass_objects::manifest::ManifestId;
 
 /// The schema of a kind.
 #[derive(Clone, Copy, Debug)]

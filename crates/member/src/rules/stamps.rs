@@ -88,7 +88,7 @@ fn matching_list_item<'a>(
 #[cfg(test)]
 mod tests {
     use serde_json::json;
-    use windlass_render::manifest::ManifestId;
+    use windlass_objects::manifest::ManifestId;
 
     use super::*;
 

@@ -21,8 +21,8 @@ use k8s_openapi::ByteString;
 use kube::core::DynamicObject;
 use serde_json::{Map, Value};
 use windlass_api::quantity;
-use windlass_render::manifest::Manifest;
-use windlass_render::pointer;
+use windlass_objects::manifest::Manifest;
+use windlass_objects::pointer;
 
 use crate::rules::marks::{has_hash_of, is_uncompared};
 use crate::rules::schema::{Schema, identities, identity, is_empty};

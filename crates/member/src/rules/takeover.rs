@@ -6,8 +6,8 @@ use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::core::DynamicObject;
 use windlass_api::conditions::ManifestReason;
 use windlass_api::placement::WhenToTakeOver;
-use windlass_render::deletion::is_crd;
-use windlass_render::manifest::{ManifestId, Problem};
+use windlass_objects::deletion::is_crd;
+use windlass_objects::manifest::{ManifestId, Problem};
 use windlass_status::defaults::EffectiveApply;
 
 use crate::rules::decision::{Adoption, Ownership, Policy, Refusal};
@@ -127,7 +127,7 @@ pub(crate) fn deciding_owner<'a>(
 
 #[cfg(test)]
 mod tests {
-    use windlass_render::manifest::Manifest;
+    use windlass_objects::manifest::Manifest;
 
     use super::*;
     use crate::rules::decision::{Action, Content, DesiredState, Found, decide};

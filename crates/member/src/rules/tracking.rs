@@ -3,7 +3,7 @@
 use kube::core::{DynamicObject, ResourceExt};
 use serde_json::{Value, json};
 use windlass_api::gitops::is_tracking_mark;
-use windlass_render::pointer;
+use windlass_objects::pointer;
 
 use crate::rules::marks::{BEFORE_FIRST_APPLY, FIELD_MANAGER};
 use crate::rules::ownership::owned_fields;

@@ -1,6 +1,6 @@
 //! The order in which kinds are applied: kinds that others depend on come first.
 
-use windlass_render::manifest::ManifestId;
+use windlass_objects::manifest::ManifestId;
 
 /// Groups whose kinds have a wave. Kinds of the same name in other groups are last.
 const GROUPS: [&str; 12] = [

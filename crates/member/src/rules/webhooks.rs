@@ -23,7 +23,7 @@ use serde_json::{Value, json};
 use windlass_api::gitops::LASTING_HINT;
 use windlass_api::registry::keys;
 use windlass_api::registry::keys::FAIL_OPEN;
-use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_objects::manifest::{Manifest, ManifestId};
 use windlass_scheduler::selector::has_labels;
 use windlass_status::digest::Digest;
 use windlass_status::health::is_custom;

@@ -6,10 +6,10 @@ use std::sync::Arc;
 use futures::FutureExt;
 use kube::core::DynamicObject;
 use windlass_cluster::{ApiError, clock};
-use windlass_render::chart_crds::may_be_minimum;
-use windlass_render::deletion::is_crd;
-use windlass_render::immutable::{RecreateOption, add_immutable_field_advice};
-use windlass_render::manifest::ManifestId;
+use windlass_objects::chart_crds::may_be_minimum;
+use windlass_objects::deletion::is_crd;
+use windlass_objects::immutable::{RecreateOption, add_immutable_field_advice};
+use windlass_objects::manifest::ManifestId;
 
 use crate::client::applier::{Application, Refusal, quotes_a_secret};
 use crate::client::connection::MemberApiConnection;

@@ -9,8 +9,8 @@ use kube::{Api, Client};
 use serde_json::Value;
 use windlass_cluster::ApiError;
 use windlass_cluster::error::none_if_refused_or_missing;
-use windlass_render::manifest::ManifestId;
-use windlass_render::replicas::{keda_scale_target, target_of};
+use windlass_objects::manifest::ManifestId;
+use windlass_objects::replicas::{keda_scale_target, target_of};
 
 use crate::rules::ignored::REPLICAS;
 use crate::sync::item::{ItemAction, SyncItem};

@@ -4,10 +4,10 @@ use std::collections::HashSet;
 
 use serde_json::Value;
 use windlass_api::collections::StableSort;
-use windlass_render::data::{AffectedVolumes, MAX_LISTED, VolumeHolder, VolumeInventory};
-use windlass_render::deletion::{is_container, is_crd, is_workload};
-use windlass_render::manifest::ManifestId;
-use windlass_render::volumes::{CLAIM, DeletionCandidate, VolumeOrClaim, is_claim_of, is_volume};
+use windlass_objects::data::{AffectedVolumes, MAX_LISTED, VolumeHolder, VolumeInventory};
+use windlass_objects::deletion::{is_container, is_crd, is_workload};
+use windlass_objects::manifest::ManifestId;
+use windlass_objects::volumes::{CLAIM, DeletionCandidate, VolumeOrClaim, is_claim_of, is_volume};
 
 use crate::client::connection::MemberApiConnection;
 use crate::client::survey::{OwnerTraceDepth, trace_volume_owners};

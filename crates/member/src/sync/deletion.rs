@@ -3,11 +3,11 @@
 
 use crate::removal::wants::Assessment;
 use kube::core::DynamicObject;
-use windlass_render::deletion::facts::{
+use windlass_objects::deletion::facts::{
     DeletionFacts, HubFacts, ObjectFacts, OwnerFacts, SurveyFacts,
 };
-use windlass_render::deletion::{Cause, Rollout, Verdict, decide_deletion};
-use windlass_render::manifest::ManifestId;
+use windlass_objects::deletion::{Cause, Rollout, Verdict, decide_deletion};
+use windlass_objects::manifest::ManifestId;
 
 use crate::rules::marks::as_json;
 use crate::sync::facts::SyncContext;

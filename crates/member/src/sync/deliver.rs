@@ -7,11 +7,11 @@ use std::time::Duration;
 use kube::ResourceExt;
 use windlass_api::work::AppliedWork;
 use windlass_cluster::ApiError;
-use windlass_render::data::DataReport;
-use windlass_render::manifest::Manifest;
-use windlass_render::parent::whose;
-use windlass_render::revision::{Kept, Standing, Unknown, judge, text_of};
-use windlass_render::sync::{Findings, Report, State};
+use windlass_objects::data::DataReport;
+use windlass_objects::manifest::Manifest;
+use windlass_objects::parent::whose;
+use windlass_objects::revision::{Kept, Standing, Unknown, judge, text_of};
+use windlass_objects::sync::{Findings, Report, State};
 use windlass_status::defaults::EffectiveApply;
 
 use crate::client::connection::MemberApiConnection;

@@ -2,10 +2,10 @@
 
 use serde_json::Value;
 use windlass_api::conditions::ManifestReason;
-use windlass_render::availability::holds;
-use windlass_render::deletion::is_workload;
-use windlass_render::manifest::ManifestId;
-use windlass_render::operated::stands_for_pods;
+use windlass_objects::availability::holds;
+use windlass_objects::deletion::is_workload;
+use windlass_objects::manifest::ManifestId;
+use windlass_objects::operated::stands_for_pods;
 
 use crate::rules::inventory::id_of;
 use crate::sync::facts::SyncContext;
@@ -82,7 +82,7 @@ fn counted_pods(id: &ManifestId, manifest: &Value, live: &Value) -> Pods {
 #[cfg(test)]
 mod tests {
     use serde_json::json;
-    use windlass_render::manifest::Manifest;
+    use windlass_objects::manifest::Manifest;
 
     use super::*;
 

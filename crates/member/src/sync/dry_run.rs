@@ -22,9 +22,9 @@ use windlass_api::placement::ComparisonOption;
 use windlass_cluster::ApiError;
 use windlass_cluster::error::is_schema_mismatch;
 use windlass_cluster::retry::ConflictRetry;
-use windlass_render::config::set_checksum;
-use windlass_render::differences::{DiffKind, FieldDiffs};
-use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_objects::config::set_checksum;
+use windlass_objects::differences::{DiffKind, FieldDiffs};
+use windlass_objects::manifest::{Manifest, ManifestId};
 use windlass_status::digest::Digest;
 
 use crate::client::applier::{is_conversion_error, is_duplicate_key_error};

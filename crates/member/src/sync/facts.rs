@@ -7,9 +7,9 @@ use kube::core::DynamicObject;
 use windlass_api::placement::ApplyStrategyType;
 use windlass_api::work::{AppliedResourceMeta, AppliedVersion, AppliedWork};
 use windlass_cluster::discovery::KnownKind;
-use windlass_render::manifest::ManifestId;
-use windlass_render::revision::{Record, Revision, version_of};
-use windlass_render::sync::ApplyTerms;
+use windlass_objects::manifest::ManifestId;
+use windlass_objects::revision::{Record, Revision, version_of};
+use windlass_objects::sync::ApplyTerms;
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
 

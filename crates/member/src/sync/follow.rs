@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{ApiError, Discovery};
-use windlass_render::availability::{Availability, UNOBSERVED, holds, lacks_status};
-use windlass_render::cause::Workload;
-use windlass_render::manifest::ManifestId;
-use windlass_render::outdated_pods::OutdatedPods;
+use windlass_objects::availability::{Availability, UNOBSERVED, holds, lacks_status};
+use windlass_objects::cause::Workload;
+use windlass_objects::manifest::ManifestId;
+use windlass_objects::outdated_pods::OutdatedPods;
 
 use crate::sync::facts::SyncContext;
 use crate::sync::item::{COMPARE_INTERVAL, SyncItem, WAIT};

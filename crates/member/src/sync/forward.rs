@@ -4,12 +4,12 @@
 //! resource, only a refusal tells.
 
 use windlass_api::conditions::ManifestReason;
-use windlass_render::chart_crds::may_be_minimum;
-use windlass_render::forward::{KeptValue, OneWay};
-use windlass_render::hooks::record::RolloutDirection;
-use windlass_render::immutable::is_immutable;
-use windlass_render::manifest::{ManifestId, Problem};
-use windlass_render::replicas::covers;
+use windlass_objects::chart_crds::may_be_minimum;
+use windlass_objects::forward::{KeptValue, OneWay};
+use windlass_objects::hooks::record::RolloutDirection;
+use windlass_objects::immutable::is_immutable;
+use windlass_objects::manifest::{ManifestId, Problem};
+use windlass_objects::replicas::covers;
 
 use crate::rules::forward;
 use crate::sync::facts::SyncContext;

@@ -1,11 +1,11 @@
 //! Recognizes a copy of the app that the binding has not placed, from the objects that the sync has read anyway.
 
 use windlass_api::conditions::ManifestReason;
-use windlass_render::availability::{Availability, assess};
-use windlass_render::deletion::{is_container, is_job, is_workload};
-use windlass_render::found::{FoundCopy, MayReplace, shows_running_app};
-use windlass_render::revision::{Kept, Known, Record, Unknown, text_of};
-use windlass_render::services::is_service;
+use windlass_objects::availability::{Availability, assess};
+use windlass_objects::deletion::{is_container, is_job, is_workload};
+use windlass_objects::found::{FoundCopy, MayReplace, shows_running_app};
+use windlass_objects::revision::{Kept, Known, Record, Unknown, text_of};
+use windlass_objects::services::is_service;
 
 use crate::rules::inventory::{HANDED_OVER, id_of};
 use crate::rules::marks::{is_going, lacks_work};

@@ -1,4 +1,4 @@
-//! Reads the generated values that a cluster keeps, and puts them into the manifests ([`windlass_render::generated`]).
+//! Reads the generated values that a cluster keeps, and puts them into the manifests ([`windlass_objects::generated`]).
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -7,8 +7,8 @@ use kube::ResourceExt;
 use serde_json::Value;
 use windlass_api::work::AppliedWork;
 use windlass_cluster::ApiError;
-use windlass_render::generated::{self, LiveCounterpart, ObjectWithGeneratedFields};
-use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_objects::generated::{self, LiveCounterpart, ObjectWithGeneratedFields};
+use windlass_objects::manifest::{Manifest, ManifestId};
 
 use crate::client::connection::MemberApiConnection;
 use crate::rules::inventory::inventory_of;

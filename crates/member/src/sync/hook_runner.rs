@@ -9,14 +9,14 @@ use windlass_api::conditions::ManifestReason::{
 use windlass_api::registry::keys;
 use windlass_api::work::Origin;
 use windlass_cluster::ApiError;
-use windlass_render::deletion::{is_container, is_workload};
-use windlass_render::hooks::record::{
+use windlass_objects::deletion::{is_container, is_workload};
+use windlass_objects::hooks::record::{
     HookRecord, PriorInstallState, RolloutDirection, manifests_digest,
 };
-use windlass_render::hooks::{
+use windlass_objects::hooks::{
     HookEvent, HookPhase, State, awaits_workloads, is_runnable_kind, objects_created_on_delete,
 };
-use windlass_render::revision::Record;
+use windlass_objects::revision::Record;
 
 use crate::rules::marks::{annotation, is_going};
 use crate::sync::apply::WaveApplier;

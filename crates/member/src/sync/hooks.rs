@@ -7,11 +7,11 @@ use serde_json::Value;
 use windlass_api::collections::StableSort;
 use windlass_api::conditions::ManifestReason;
 use windlass_cluster::discovery::KnownKind;
-use windlass_render::availability::Availability;
-use windlass_render::cause::{Diagnoses, Diagnosis, Workload};
-use windlass_render::hooks::record::HookRecord;
-use windlass_render::hooks::{Hook, HookLifetime, HookPhase, HookReport, State, awaits_workloads};
-use windlass_render::manifest::ManifestId;
+use windlass_objects::availability::Availability;
+use windlass_objects::cause::{Diagnoses, Diagnosis, Workload};
+use windlass_objects::hooks::record::HookRecord;
+use windlass_objects::hooks::{Hook, HookLifetime, HookPhase, HookReport, State, awaits_workloads};
+use windlass_objects::manifest::ManifestId;
 
 use crate::rules::waves::wave;
 use crate::sync::facts::SyncContext;

@@ -11,15 +11,15 @@ use windlass_api::labels;
 use windlass_api::work::{AppliedResourceMeta, Origin};
 use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{ApiError, clock};
-use windlass_render::availability::{Availability, HealthRules, assess, holds, known_cause};
-use windlass_render::cause::crash::WorkloadCrashes;
-use windlass_render::deletion::facts::OwnerFacts;
-use windlass_render::deletion::{Cause, is_crd, is_job, is_kept};
-use windlass_render::differences::{DiffKind, FieldDiffs, ObjectDiff};
-use windlass_render::hooks::Hook;
-use windlass_render::manifest::{Manifest, ManifestId, Problem, is_own};
-use windlass_render::report::ManifestOutcome;
-use windlass_render::sync::{Report, State, SyncedObjects};
+use windlass_objects::availability::{Availability, HealthRules, assess, holds, known_cause};
+use windlass_objects::cause::crash::WorkloadCrashes;
+use windlass_objects::deletion::facts::OwnerFacts;
+use windlass_objects::deletion::{Cause, is_crd, is_job, is_kept};
+use windlass_objects::differences::{DiffKind, FieldDiffs, ObjectDiff};
+use windlass_objects::hooks::Hook;
+use windlass_objects::manifest::{Manifest, ManifestId, Problem, is_own};
+use windlass_objects::report::ManifestOutcome;
+use windlass_objects::sync::{Report, State, SyncedObjects};
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
 use windlass_status::kubefleet::manifest_hash;
@@ -220,7 +220,7 @@ pub(crate) fn delivery_report(items: &[SyncItem<'_>], again: Option<Duration>) -
     )
 }
 
-/// See [`windlass_render::sync::Findings::error`].
+/// See [`windlass_objects::sync::Findings::error`].
 pub(crate) fn first_error(items: &[SyncItem<'_>]) -> Option<String> {
     let mut all = items.iter();
     all.find_map(|item| Some(format!("{}: {}", item.id(), item.error.as_ref()?)))
@@ -430,7 +430,7 @@ impl SyncItem<'_> {
 
     /// JSON pointer to the replica count, if that is the cluster's share of a divided workload.
     pub(crate) fn divided_replicas_pointer(&self) -> Option<&str> {
-        windlass_render::replicas::divided_field(&self.manifest.object)
+        windlass_objects::replicas::divided_field(&self.manifest.object)
     }
 
     /// Whether the item is a hook that is missing most of the time, so that nobody should miss it.

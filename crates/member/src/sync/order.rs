@@ -2,11 +2,11 @@
 
 use std::sync::Arc;
 
-use windlass_render::availability::HealthRules;
-use windlass_render::manifest::Manifest;
-use windlass_render::parent::Parent;
-use windlass_render::revision::Known;
-use windlass_render::sync::ApplyTerms;
+use windlass_objects::availability::HealthRules;
+use windlass_objects::manifest::Manifest;
+use windlass_objects::parent::Parent;
+use windlass_objects::revision::Known;
+use windlass_objects::sync::ApplyTerms;
 use windlass_status::digest::Digest;
 
 use crate::removal::remover::Removal;

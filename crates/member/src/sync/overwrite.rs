@@ -6,7 +6,7 @@
 use kube::core::{ApiResource, DynamicObject};
 use serde_json::{Value, json};
 use windlass_cluster::ApiError;
-use windlass_render::manifest::ManifestId;
+use windlass_objects::manifest::ManifestId;
 
 use crate::client::applier::{Application, Refusal};
 use crate::client::connection::MemberApiConnection;

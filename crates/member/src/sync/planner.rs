@@ -13,9 +13,9 @@ use windlass_api::placement::WhenToTakeOver;
 use windlass_api::registry::keys;
 use windlass_api::work::{AppliedResourceMeta, Origin};
 use windlass_cluster::{ApiError, clock};
-use windlass_render::deletion::{is_container, is_crd};
-use windlass_render::differences::DiffKind;
-use windlass_render::manifest::Manifest;
+use windlass_objects::deletion::{is_container, is_crd};
+use windlass_objects::differences::DiffKind;
+use windlass_objects::manifest::Manifest;
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
 

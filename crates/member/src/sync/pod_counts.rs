@@ -1,7 +1,7 @@
 //! How many Pods a workload wants, and how many are available, according to the workload itself.
 
 use serde_json::Value;
-use windlass_render::manifest::ManifestId;
+use windlass_objects::manifest::ManifestId;
 
 /// A count is none if the object doesn't state it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use windlass_cluster::ApiError;
-use windlass_render::availability::{Availability, assess};
+use windlass_objects::availability::{Availability, assess};
 
 use crate::client::writer::MemberWriter;
 use crate::join::lock_client::{AccessIntent, OwnershipLockClient};

@@ -9,11 +9,11 @@ use windlass_api::conditions::ManifestReason;
 use windlass_api::placement::ComparisonOption;
 use windlass_api::work::{AppliedResourceMeta, Origin};
 use windlass_cluster::ApiError;
-use windlass_render::data::AffectedVolumes;
-use windlass_render::deletion::facts::SurveyFacts;
-use windlass_render::deletion::{Cause, Contents, Protection, Verdict};
-use windlass_render::manifest::{Manifest, ManifestId};
-use windlass_render::revision::Record;
+use windlass_objects::data::AffectedVolumes;
+use windlass_objects::deletion::facts::SurveyFacts;
+use windlass_objects::deletion::{Cause, Contents, Protection, Verdict};
+use windlass_objects::manifest::{Manifest, ManifestId};
+use windlass_objects::revision::Record;
 
 use crate::client::connection::MemberApiConnection;
 use crate::client::works::AppliedWorkStore;

@@ -10,13 +10,13 @@ use windlass_api::conditions::ManifestReason;
 use windlass_api::work::AppliedResourceMeta;
 use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{ApiError, Discovery, clock};
-use windlass_render::availability::{Availability, has_earlier_pods};
-use windlass_render::cause::Diagnosis;
-use windlass_render::config::is_optional_for;
-use windlass_render::deletion::{Rollout, holds_data, is_workload};
-use windlass_render::manifest::ManifestId;
-use windlass_render::services::is_service;
-use windlass_render::succession::{WorkloadSuccession, message_blames_old_workload};
+use windlass_objects::availability::{Availability, has_earlier_pods};
+use windlass_objects::cause::Diagnosis;
+use windlass_objects::config::is_optional_for;
+use windlass_objects::deletion::{Rollout, holds_data, is_workload};
+use windlass_objects::manifest::ManifestId;
+use windlass_objects::services::is_service;
+use windlass_objects::succession::{WorkloadSuccession, message_blames_old_workload};
 
 use crate::client::connection::MemberApiConnection;
 use crate::removal::leave::leave_for_successor;
@@ -284,7 +284,7 @@ fn conflict_advice(
 #[cfg(test)]
 mod tests {
     use serde_json::json;
-    use windlass_render::manifest::Manifest;
+    use windlass_objects::manifest::Manifest;
 
     use super::*;
     use crate::sync::item::build_sync_items;

@@ -13,8 +13,8 @@ use windlass_api::registry::keys;
 use windlass_api::work::Origin;
 use windlass_cluster::ApiError;
 use windlass_cluster::error::{none_if_refused, none_if_refused_or_missing};
-use windlass_render::manifest::ManifestId;
-use windlass_render::revision::{Known, version_of};
+use windlass_objects::manifest::ManifestId;
+use windlass_objects::revision::{Known, version_of};
 
 use crate::client::connection::MemberApiConnection;
 use crate::client::works::AppliedWorkStore;

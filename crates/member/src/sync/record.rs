@@ -4,9 +4,9 @@ use kube::ResourceExt;
 use windlass_api::registry::keys;
 use windlass_api::work::{AppliedResourceMeta, AppliedVersion, AppliedWorkStatus, Origin};
 use windlass_cluster::ApiError;
-use windlass_render::hooks::record::HookRecord;
-use windlass_render::manifest::ManifestId;
-use windlass_render::revision::version_of;
+use windlass_objects::hooks::record::HookRecord;
+use windlass_objects::manifest::ManifestId;
+use windlass_objects::revision::version_of;
 use windlass_status::defaults::EffectiveApply;
 
 use crate::client::works::AppliedWorkStore;

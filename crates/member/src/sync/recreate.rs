@@ -8,11 +8,11 @@ use kube::core::DynamicObject;
 use serde_json::Value;
 use windlass_api::registry::keys;
 use windlass_cluster::{ApiError, Propagation};
-use windlass_render::deletion::facts::SurveyFacts;
-use windlass_render::deletion::{Permit, Verdict, is_job};
-use windlass_render::fields::annotation;
-use windlass_render::generated::GeneratedFields;
-use windlass_render::immutable::{RecreateOption, is_immutable};
+use windlass_objects::deletion::facts::SurveyFacts;
+use windlass_objects::deletion::{Permit, Verdict, is_job};
+use windlass_objects::fields::annotation;
+use windlass_objects::generated::GeneratedFields;
+use windlass_objects::immutable::{RecreateOption, is_immutable};
 
 use crate::client::applier::{Application, Refusal};
 use crate::client::connection::MemberApiConnection;

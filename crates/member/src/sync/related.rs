@@ -2,8 +2,8 @@
 
 use kube::core::DynamicObject;
 use windlass_cluster::discovery::KnownKind;
-use windlass_render::chart_crds::{CrdAction, KeptCrd};
-use windlass_render::manifest::ManifestId;
+use windlass_objects::chart_crds::{CrdAction, KeptCrd};
+use windlass_objects::manifest::ManifestId;
 
 use crate::client::connection::MemberApiConnection;
 use crate::sync::facts::SyncContext;

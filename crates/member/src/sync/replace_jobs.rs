@@ -4,7 +4,7 @@
 //! |---|---|
 //! | isn't the placement's, or has this manifest already | the usual apply |
 //! | can be updated | the usual apply, which doesn't run it again |
-//! | must stay ([`windlass_render::deletion`]) | the usual apply, which reports the refusal |
+//! | must stay ([`windlass_objects::deletion`]) | the usual apply, which reports the refusal |
 //! | has a successor that the cluster would reject | that is reported |
 //! | has the template that its successor would get | the usual apply, which reports the refusal |
 //! | has not finished | it waits |
@@ -16,9 +16,9 @@ use kube::core::{ApiResource, DynamicObject};
 use serde_json::{Value, json};
 use windlass_api::conditions::ManifestReason;
 use windlass_cluster::{ApiError, Propagation};
-use windlass_render::deletion::{Hold, Verdict, is_job};
-use windlass_render::immutable::is_immutable;
-use windlass_render::manifest::Manifest;
+use windlass_objects::deletion::{Hold, Verdict, is_job};
+use windlass_objects::immutable::is_immutable;
+use windlass_objects::manifest::Manifest;
 
 use crate::client::applier::is_duplicate_key_error;
 use crate::client::connection::MemberApiConnection;

@@ -6,8 +6,8 @@ use kube::ResourceExt;
 use windlass_api::binding::ReplicaConflict;
 use windlass_api::conditions::ManifestReason;
 use windlass_api::registry::keys::DIVIDED_FIELD;
-use windlass_render::availability::{Availability, assess};
-use windlass_render::replicas::{ReplicaReport, RunningReplicas};
+use windlass_objects::availability::{Availability, assess};
+use windlass_objects::replicas::{ReplicaReport, RunningReplicas};
 
 use crate::sync::down::is_down;
 use crate::sync::facts::SyncContext;

@@ -5,9 +5,9 @@ use std::sync::Arc;
 use futures::FutureExt;
 use windlass_api::conditions::ManifestReason;
 use windlass_cluster::ApiError;
-use windlass_render::differences::DiffKind;
-use windlass_render::manifest::{Manifest, Problem};
-use windlass_render::sync::Report;
+use windlass_objects::differences::DiffKind;
+use windlass_objects::manifest::{Manifest, Problem};
+use windlass_objects::sync::Report;
 
 use crate::sync::facts::SyncContext;
 use crate::sync::follow::watch_unlabelled_objects;

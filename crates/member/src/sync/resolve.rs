@@ -5,7 +5,7 @@ use std::sync::Arc;
 use serde_json::Value;
 use windlass_api::conditions::ManifestReason;
 use windlass_cluster::{ApiError, Discovery, clock};
-use windlass_render::manifest::{Manifest, ManifestId, Problem};
+use windlass_objects::manifest::{Manifest, ManifestId, Problem};
 
 use crate::sync::facts::SyncContext;
 use crate::sync::item::SyncItem;

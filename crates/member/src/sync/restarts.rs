@@ -1,4 +1,4 @@
-//! A workload gets a new checksum ([`windlass_render::config`]) only when the cluster has those values. Its new Pods
+//! A workload gets a new checksum ([`windlass_objects::config`]) only when the cluster has those values. Its new Pods
 //! would otherwise read the old ones, and nothing would restart them again.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -8,9 +8,9 @@ use kube::core::ApiResource;
 use windlass_api::conditions::ManifestReason;
 use windlass_api::work::{AppliedResourceMeta, AppliedWork};
 use windlass_cluster::ApiError;
-use windlass_render::availability::Availability;
-use windlass_render::config::{self, ConfigIndex, checksum_in, is_config};
-use windlass_render::manifest::Manifest;
+use windlass_objects::availability::Availability;
+use windlass_objects::config::{self, ConfigIndex, checksum_in, is_config};
+use windlass_objects::manifest::Manifest;
 
 use crate::client::connection::MemberApiConnection;
 use crate::removal::remover::RemovalProgress;

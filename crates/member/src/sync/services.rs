@@ -1,4 +1,4 @@
-//! Makes a Service unavailable if a version has cut it off from its Pods ([`windlass_render::services`]).
+//! Makes a Service unavailable if a version has cut it off from its Pods ([`windlass_objects::services`]).
 
 use std::borrow::Cow;
 use std::sync::Arc;
@@ -6,9 +6,9 @@ use std::sync::Arc;
 use windlass_api::registry::keys;
 use windlass_cluster::ApiError;
 use windlass_cluster::error::none_if_refused_or_missing;
-use windlass_render::availability::Availability;
-use windlass_render::deletion::is_workload;
-use windlass_render::services::{
+use windlass_objects::availability::Availability;
+use windlass_objects::deletion::is_workload;
+use windlass_objects::services::{
     PodEvidence, RouteRecord, RouteState, Topology, TopologyChange, is_service,
 };
 

@@ -16,7 +16,7 @@ use serde_json::json;
 use windlass_api::gitops::is_tracking_mark;
 use windlass_api::registry::keys;
 use windlass_cluster::ApiError;
-use windlass_render::differences::DiffKind;
+use windlass_objects::differences::DiffKind;
 use windlass_status::digest::Digest;
 
 use crate::client::works::AppliedWorkStore;

@@ -13,7 +13,7 @@ use kube::core::DynamicObject;
 use serde_json::json;
 use windlass_cluster::ApiError;
 use windlass_cluster::discovery::KnownKind;
-use windlass_render::manifest::ManifestId;
+use windlass_objects::manifest::ManifestId;
 use windlass_status::digest::Digest;
 
 use crate::client::connection::MemberApiConnection;

@@ -17,7 +17,7 @@ use windlass_api::text;
 use windlass_api::work::AppliedWork;
 use windlass_cluster::ApiError;
 use windlass_cluster::error::{is_schema_mismatch, none_if_refused_or_missing};
-use windlass_render::chart_crds::may_be_minimum;
+use windlass_objects::chart_crds::may_be_minimum;
 
 use crate::client::applier::{Refusal, is_conversion_error, is_duplicate_key_error};
 use crate::client::writer::MemberWriter;

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use windlass_api::registry::keys;
 use windlass_cluster::ApiError;
-use windlass_render::availability::{Availability, assess};
-use windlass_render::deletion::is_workload;
-use windlass_render::manifest::ManifestId;
+use windlass_objects::availability::{Availability, assess};
+use windlass_objects::deletion::is_workload;
+use windlass_objects::manifest::ManifestId;
 use windlass_status::digest::Digest;
 
 use crate::client::connection::MemberApiConnection;

@@ -9,8 +9,8 @@
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use windlass_render::availability::{Availability, assess};
-use windlass_render::manifest::ManifestId;
+use windlass_objects::availability::{Availability, assess};
+use windlass_objects::manifest::ManifestId;
 use windlass_status::health::is_custom;
 
 use crate::rules::marks::{has_hash_of, is_going};

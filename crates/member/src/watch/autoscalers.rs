@@ -9,8 +9,8 @@ use kube::{Api, Client};
 use parking_lot::Mutex;
 use serde_json::json;
 use windlass_cluster::{Cache, CacheOptions, Change};
-use windlass_render::manifest::ManifestId;
-use windlass_render::replicas::target_of;
+use windlass_objects::manifest::ManifestId;
+use windlass_objects::replicas::target_of;
 
 use crate::watch::placed::{AT_ONCE, Wake, catch_up};
 

@@ -15,9 +15,9 @@ use tokio::sync::Notify;
 use tokio::task::JoinHandle;
 use windlass_api::cause::Cause;
 use windlass_cluster::clock::{self, Instant};
-use windlass_render::cause::Diagnoses;
-use windlass_render::cause::stuck::StuckPod;
-use windlass_render::manifest::ManifestId;
+use windlass_objects::cause::Diagnoses;
+use windlass_objects::cause::stuck::StuckPod;
+use windlass_objects::manifest::ManifestId;
 
 use self::schedule::DiagnosisSchedule;
 pub(crate) use self::schedule::WorkloadState;

@@ -10,7 +10,7 @@ use kube::{Api, Client};
 use parking_lot::Mutex;
 use serde_json::json;
 use windlass_cluster::{Cache, CacheOptions, Change};
-use windlass_render::volumes::{CLAIM, VOLUME, VolumeOrClaim};
+use windlass_objects::volumes::{CLAIM, VOLUME, VolumeOrClaim};
 
 use crate::watch::placed::{AT_ONCE, Wake, catch_up};
 

@@ -11,8 +11,8 @@ use windlass_api::cause::Cause;
 use windlass_cluster::cache::OnChange;
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::{ApiError, Cache, Change};
-use windlass_render::cause::crash::{PodCrashes, WorkloadCrashes};
-use windlass_render::manifest::ManifestId;
+use windlass_objects::cause::crash::{PodCrashes, WorkloadCrashes};
+use windlass_objects::manifest::ManifestId;
 
 use crate::properties::PodSummary;
 use crate::watch::placed::SYNC_TIMEOUT;

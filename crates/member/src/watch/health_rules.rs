@@ -7,7 +7,7 @@ use std::time::Duration;
 use kube::core::DynamicObject;
 use parking_lot::{Mutex, RwLock};
 use windlass_cluster::clock::{self, Instant};
-use windlass_render::availability::{HealthRules, is_status_generation_stale};
+use windlass_objects::availability::{HealthRules, is_status_generation_stale};
 
 /// How long a controller may take to observe a write if its rule has `ignoreObservedGeneration`.
 const PATIENCE: Duration = Duration::from_secs(10);

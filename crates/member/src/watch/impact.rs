@@ -5,7 +5,7 @@ use std::sync::Arc;
 use kube::core::DynamicObject;
 use serde_json::Value;
 use windlass_cluster::Change;
-use windlass_render::manifest::ManifestId;
+use windlass_objects::manifest::ManifestId;
 
 use crate::rules::schema::has_reliable_generation;
 

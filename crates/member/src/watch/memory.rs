@@ -8,9 +8,9 @@ use kube::core::{DynamicObject, ObjectMeta};
 use parking_lot::{Mutex, MutexGuard};
 use windlass_api::backoff;
 use windlass_cluster::clock::Instant;
-use windlass_render::deletion::is_container;
-use windlass_render::differences::FieldDiffs;
-use windlass_render::manifest::{ManifestId, Problem};
+use windlass_objects::deletion::is_container;
+use windlass_objects::differences::FieldDiffs;
+use windlass_objects::manifest::{ManifestId, Problem};
 use windlass_status::digest::Digest;
 
 use crate::rules::jobs::JobState;

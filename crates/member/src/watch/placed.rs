@@ -19,14 +19,14 @@ use windlass_api::{ObjectKey, labels};
 use windlass_cluster::cache::Similar;
 use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{Cache, CacheOptions, Change};
-use windlass_render::availability::{
+use windlass_objects::availability::{
     Availability, assess, has_earlier_pods, has_outdated_status, known_cause, lacks_status,
 };
-use windlass_render::cause::Workload;
-use windlass_render::deletion::{is_container, is_crd};
-use windlass_render::hooks;
-use windlass_render::manifest::ManifestId;
-use windlass_render::outdated_pods::OutdatedPods;
+use windlass_objects::cause::Workload;
+use windlass_objects::deletion::{is_container, is_crd};
+use windlass_objects::hooks;
+use windlass_objects::manifest::ManifestId;
+use windlass_objects::outdated_pods::OutdatedPods;
 
 use crate::rules::jobs::JobState;
 use crate::rules::marks::{annotation, state_of, works_of};

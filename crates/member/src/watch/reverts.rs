@@ -20,7 +20,7 @@ use parking_lot::Mutex;
 use serde::{Deserialize, Serialize};
 use windlass_api::backoff;
 use windlass_cluster::clock::Instant;
-use windlass_render::manifest::ManifestId;
+use windlass_objects::manifest::ManifestId;
 use windlass_status::digest::Digest;
 
 use crate::rules::disputes::Dispute;

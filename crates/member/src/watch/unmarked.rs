@@ -19,8 +19,8 @@ use windlass_api::ObjectKey;
 use windlass_cluster::cache::DeltaText;
 use windlass_cluster::discovery::KnownKind;
 use windlass_cluster::{Cache, CacheOptions, Change};
-use windlass_render::chart_crds::{CrdAction, KeepCause};
-use windlass_render::manifest::ManifestId;
+use windlass_objects::chart_crds::{CrdAction, KeepCause};
+use windlass_objects::manifest::ManifestId;
 use windlass_status::digest::Digest;
 
 use self::endpoints::EndpointWatches;

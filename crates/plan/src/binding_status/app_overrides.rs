@@ -7,8 +7,8 @@ use windlass_api::binding::BindingStatus;
 use windlass_api::conditions::{Stage, Status};
 use windlass_api::registry::reasons;
 use windlass_api::scoped::Binding;
-use windlass_render::Cluster;
-use windlass_render::cluster_rules::ClusterRules;
+use windlass_objects::Cluster;
+use windlass_objects::cluster_rules::ClusterRules;
 use windlass_status::conditions;
 
 use crate::overrides::pinned::labels_for;

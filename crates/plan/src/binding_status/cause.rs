@@ -7,11 +7,11 @@ use windlass_api::cause::Cause;
 use windlass_api::conditions::{Stage, Status};
 use windlass_api::registry::condition_types::WORKLOAD_FAILING;
 use windlass_api::text::count;
-use windlass_render::availability::Availability;
-use windlass_render::cause::{Diagnoses, Diagnosis, Finding};
-use windlass_render::differences::ObjectDiff;
-use windlass_render::manifest::ManifestId;
-use windlass_render::report::ManifestOutcome;
+use windlass_objects::availability::Availability;
+use windlass_objects::cause::{Diagnoses, Diagnosis, Finding};
+use windlass_objects::differences::ObjectDiff;
+use windlass_objects::manifest::ManifestId;
+use windlass_objects::report::ManifestOutcome;
 use windlass_status::conditions::find;
 use windlass_status::defaults::EffectiveApply;
 

@@ -177,7 +177,7 @@ pub fn is_under_way(binding: &Binding) -> bool {
 mod tests {
     use windlass_api::binding::Progress;
     use windlass_api::conditions::Stage;
-    use windlass_render::report::Reached;
+    use windlass_objects::report::Reached;
     use windlass_status::conditions::find;
 
     use super::*;

@@ -9,8 +9,8 @@ use windlass_api::placement::{
     DiffedResourcePlacement, DriftedResourcePlacement, ResourceIdentifier,
 };
 use windlass_api::{Time, text};
-use windlass_render::differences::{DiffKind, ObjectDiff};
-use windlass_render::report::{ManifestOutcome, Reached};
+use windlass_objects::differences::{DiffKind, ObjectDiff};
+use windlass_objects::report::{ManifestOutcome, Reached};
 use windlass_status::conditions::time;
 
 use crate::identifier::placed_identifier;

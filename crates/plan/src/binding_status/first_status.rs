@@ -9,8 +9,8 @@ use windlass_api::binding::Progress;
 use windlass_api::conditions::Status;
 use windlass_api::registry::condition_types::STATUS_PENDING;
 use windlass_api::scoped::Placement;
-use windlass_render::deletion::is_crd;
-use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_objects::deletion::is_crd;
+use windlass_objects::manifest::{Manifest, ManifestId};
 use windlass_status::defaults::EffectiveRolling;
 use windlass_status::duration::saturating_add;
 
@@ -93,7 +93,7 @@ impl Report<'_> {
 mod tests {
     use windlass_api::binding::Progress::{Available as TRACKED, Untracked as UNTRACKED};
     use windlass_api::scoped::Binding;
-    use windlass_render::report::Reached;
+    use windlass_objects::report::Reached;
     use windlass_status::digest::Digest;
     use windlass_status::ready::{awaits_status, pending_status};
 

@@ -6,8 +6,8 @@ use windlass_api::conditions::{Stage, Status};
 use windlass_api::names::master_snapshot_index;
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::Binding;
-use windlass_render::found::{FoundCopy, MayReplace};
-use windlass_render::report::Reached;
+use windlass_objects::found::{FoundCopy, MayReplace};
+use windlass_objects::report::Reached;
 use windlass_status::ready::delivered;
 
 use super::refused::filled;

@@ -9,7 +9,7 @@ use windlass_api::binding::UnfinishedHook;
 use windlass_api::cause::Cause;
 use windlass_api::conditions::{ManifestReason, Status};
 use windlass_api::registry::{condition_types, reasons};
-use windlass_render::hooks::{HookReport, State};
+use windlass_objects::hooks::{HookReport, State};
 
 use super::report::Report;
 use crate::identifier::id_of;

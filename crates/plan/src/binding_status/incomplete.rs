@@ -2,7 +2,7 @@
 
 use windlass_api::binding::BindingStatus;
 use windlass_api::registry::condition_types;
-use windlass_render::differences::ObjectDiff;
+use windlass_objects::differences::ObjectDiff;
 use windlass_status::conditions::is_true;
 
 use super::report::Report;
@@ -69,8 +69,8 @@ mod tests {
     use jiff::Timestamp;
     use serde_json::{Value, json};
     use windlass_api::scoped::Binding;
-    use windlass_render::differences::{DiffKind, FieldDiffs};
-    use windlass_render::manifest::ManifestId;
+    use windlass_objects::differences::{DiffKind, FieldDiffs};
+    use windlass_objects::manifest::ManifestId;
 
     use super::*;
     use crate::binding_status::refused::filled;

@@ -5,7 +5,7 @@ use windlass_api::binding::{BindingStatus, ForeignCopy};
 use windlass_api::conditions::{Stage, Status};
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::Binding;
-use windlass_render::revision::{Kept, Record, ReplicaCountsRevision, Unknown};
+use windlass_objects::revision::{Kept, Record, ReplicaCountsRevision, Unknown};
 use windlass_status::conditions::find;
 use windlass_status::ready::Readiness;
 

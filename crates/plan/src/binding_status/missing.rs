@@ -4,10 +4,10 @@
 use windlass_api::conditions::Status;
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::text;
-use windlass_render::chart_crds::KeptCrd;
-use windlass_render::forward::KeptValue;
-use windlass_render::manifest::ManifestId;
-use windlass_render::outdated_pods::OutdatedPods;
+use windlass_objects::chart_crds::KeptCrd;
+use windlass_objects::forward::KeptValue;
+use windlass_objects::manifest::ManifestId;
+use windlass_objects::outdated_pods::OutdatedPods;
 
 use super::report::Report;
 use crate::related::missing_objects_message;

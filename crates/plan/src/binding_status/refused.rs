@@ -6,7 +6,7 @@ use windlass_api::conditions::{BindingReason, Stage, Status};
 use windlass_api::registry::condition_types;
 use windlass_api::registry::condition_types::WORKLOAD_FAILING;
 use windlass_api::scoped::Binding;
-use windlass_render::report::Reached;
+use windlass_objects::report::Reached;
 use windlass_status::conditions::find;
 use windlass_status::digest::Digest;
 use windlass_status::ready::delivered;

@@ -11,9 +11,9 @@ use windlass_api::conditions::{Stage, Status};
 use windlass_api::registry::{condition_types, keys, reasons};
 use windlass_api::scoped::Binding;
 use windlass_api::text;
-use windlass_render::cause::{Diagnoses, Diagnosis, Finding};
-use windlass_render::manifest::Manifest;
-use windlass_render::replicas::{ReplicaReport, RunningReplicas, divided_field};
+use windlass_objects::cause::{Diagnoses, Diagnosis, Finding};
+use windlass_objects::manifest::Manifest;
+use windlass_objects::replicas::{ReplicaReport, RunningReplicas, divided_field};
 use windlass_status::conditions::find;
 use windlass_status::health::is_custom;
 

@@ -15,7 +15,7 @@ use windlass_api::conditions::Stage;
 use windlass_api::registry::condition_types::HOOKS_SUCCEEDED;
 use windlass_api::scoped::Binding;
 use windlass_api::{labels, names};
-use windlass_render::revision::Record;
+use windlass_objects::revision::Record;
 use windlass_status::freshness::Freshness;
 
 use super::kept::{has_other_placement, kept_record};
@@ -137,8 +137,8 @@ fn note_partial_version(status: &mut BindingStatus, placement: &str) {
 mod tests {
     use jiff::Timestamp;
     use windlass_api::binding::{Progress, Runs};
-    use windlass_render::report::Reached;
-    use windlass_render::revision::{Kept, Unknown};
+    use windlass_objects::report::Reached;
+    use windlass_objects::revision::{Kept, Unknown};
     use windlass_status::digest::Digest;
     use windlass_status::ready::delivered;
 

@@ -4,7 +4,7 @@
 use jiff::Timestamp;
 use windlass_api::conditions::Status;
 use windlass_api::registry::condition_types::STILL_SERVING;
-use windlass_render::replicas::ReplicaReport;
+use windlass_objects::replicas::ReplicaReport;
 use windlass_status::conditions::NewCondition;
 
 use super::replicas::Reported;

@@ -5,10 +5,10 @@ use proptest::prelude::*;
 use windlass_api::binding::{ClusterState, Progress};
 use windlass_api::cause::Cause;
 use windlass_api::scoped::Binding;
-use windlass_render::found::FoundCopy;
-use windlass_render::replicas::ReplicaReport;
-use windlass_render::report::Reached;
-use windlass_render::revision::{Kept, Unknown};
+use windlass_objects::found::FoundCopy;
+use windlass_objects::replicas::ReplicaReport;
+use windlass_objects::report::Reached;
+use windlass_objects::revision::{Kept, Unknown};
 use windlass_status::digest::Digest;
 use windlass_status::processing::Contact;
 

@@ -22,7 +22,7 @@ use windlass_api::binding::{BindingStatus, EarlierVersion, RunningStatus, Runnin
 use windlass_api::conditions::Stage;
 use windlass_api::scoped::Binding;
 use windlass_api::{labels, names};
-use windlass_render::deletion::is_workload;
+use windlass_objects::deletion::is_workload;
 use windlass_status::conditions::time;
 use windlass_status::defaults::EffectiveApply;
 

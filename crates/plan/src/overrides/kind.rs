@@ -13,7 +13,7 @@ use windlass_api::overrides::{
 };
 use windlass_api::registry::keys;
 use windlass_migrate::snapshot::RULES;
-use windlass_render::Override;
+use windlass_objects::Override;
 use windlass_status::kubefleet::spec_hash;
 
 use super::version::{self, Version};

@@ -15,8 +15,8 @@ use windlass_api::member::MemberCluster;
 use windlass_api::placement::NamespacedName;
 use windlass_api::scoped::Binding;
 use windlass_api::{ObjectKey, values};
-use windlass_render::cluster_rules::ClusterRules;
-use windlass_render::{Cluster, Override, PlacementKey, effects};
+use windlass_objects::cluster_rules::ClusterRules;
+use windlass_objects::{Cluster, Override, PlacementKey, effects};
 use windlass_status::assignment::OverrideSnapshots;
 
 use self::tables::SnapshotClusterRules;

@@ -9,7 +9,7 @@ use windlass_api::overrides::{
     ResourceOverrideSnapshot,
 };
 use windlass_migrate::snapshot::Edition;
-use windlass_render::Override;
+use windlass_objects::Override;
 
 /// A snapshot of a ClusterResourceOverride or of a ResourceOverride.
 #[derive(Clone, Debug)]

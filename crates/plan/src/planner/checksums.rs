@@ -1,4 +1,4 @@
-//! Which clusters get workloads with checksums ([`windlass_render::config`]).
+//! Which clusters get workloads with checksums ([`windlass_objects::config`]).
 //!
 //! A first checksum restarts Pods. So a binding records the setting in the write that gives it a new version, and
 //! neither an upgrade nor an edit of the setting reaches a cluster outside its turn.

@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use kube_core::ResourceExt;
 use windlass_api::binding::BindingState;
 use windlass_api::scoped::Binding;
-use windlass_render::data::DataRecord;
+use windlass_objects::data::DataRecord;
 use windlass_scheduler::{ExistingBinding, Schedule};
 
 use super::observed_state::ObservedState;

@@ -34,7 +34,7 @@ use windlass_api::collections::CollectMap;
 use windlass_api::division::{DEFAULT_PATH, Share, Shares, workload_key};
 use windlass_api::gitops::LASTING_HINT;
 use windlass_api::registry::keys::{CLASS, DIVIDE_REPLICAS};
-use windlass_render::placed;
+use windlass_objects::placed;
 use windlass_scheduler::division::Rules;
 
 use self::counts::{ClusterAllocation, DivisionRole, ReplicaCount};

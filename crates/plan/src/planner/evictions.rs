@@ -11,7 +11,7 @@ use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
 use windlass_api::names;
 use windlass_api::registry::condition_types::REPLICAS_DIVIDED;
 use windlass_api::scoped::Binding;
-use windlass_render::data::DataRecord;
+use windlass_objects::data::DataRecord;
 use windlass_rollout::{
     EvictionBinding, EvictionPlan, EvictionTarget, EvictionView, Outcome, Readiness, Verdict, Why,
     plan_evictions, resolve,

@@ -7,7 +7,7 @@ use std::cell::OnceCell;
 
 use windlass_api::collections::StableSort;
 use windlass_api::scoped::UpdateRun;
-use windlass_render::Cluster;
+use windlass_objects::Cluster;
 use windlass_status::assignment::Assignment;
 
 use super::context::PlanContext;

@@ -11,7 +11,7 @@
 use std::cell::LazyCell;
 use std::collections::HashSet;
 
-use windlass_render::revision::Revision;
+use windlass_objects::revision::Revision;
 use windlass_rollout::run::has_nothing_to_go_back_to;
 use windlass_status::runs::{clusters, index_used};
 

@@ -4,7 +4,7 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use windlass_api::ObjectKey;
-use windlass_render::Cluster;
+use windlass_objects::Cluster;
 use windlass_status::assignment::OverrideSnapshots;
 
 use super::context::PlanContext;

@@ -23,7 +23,7 @@ use windlass_api::scoped::{
 };
 use windlass_api::version::AddonRenderName;
 use windlass_gates::{Class, Problem};
-use windlass_render::manifest::Manifest;
+use windlass_objects::manifest::Manifest;
 use windlass_status::digest::Digest;
 use windlass_status::ready::{Facts, Readiness, classify};
 
@@ -201,7 +201,7 @@ impl ObservedState {
             .iter()
             .map(|manifest| &manifest.object)
             .collect();
-        windlass_render::ignore_rules::without_effect(&rules, &selected)
+        windlass_objects::ignore_rules::without_effect(&rules, &selected)
     }
 
     /// An observed state that contains only the placement.

@@ -18,10 +18,10 @@ use windlass_api::collections::StableSort;
 use windlass_api::gitops::LASTING_HINT;
 use windlass_api::registry::keys;
 use windlass_api::scoped::{Binding, Placement};
-use windlass_render::deletion::Protection;
-use windlass_render::fields::app_of;
-use windlass_render::manifest::{Manifest, ManifestId};
-use windlass_render::manifests_or_self;
+use windlass_objects::deletion::Protection;
+use windlass_objects::fields::app_of;
+use windlass_objects::manifest::{Manifest, ManifestId};
+use windlass_objects::manifests_or_self;
 
 use crate::identifier::{id_of, identifier_in};
 use crate::selection::held::format_first_names;

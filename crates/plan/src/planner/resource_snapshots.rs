@@ -13,9 +13,9 @@ use windlass_api::scoped::{Binding, Snapshot, SnapshotMeta};
 use windlass_api::version::VersionName;
 use windlass_api::{labels, names};
 use windlass_migrate::snapshot::RULES;
-use windlass_render::cluster_rules::ClusterRules;
-use windlass_render::envelopes;
-use windlass_render::manifest::Manifest;
+use windlass_objects::cluster_rules::ClusterRules;
+use windlass_objects::envelopes;
+use windlass_objects::manifest::Manifest;
 
 use super::gates;
 use super::observed_state::ObservedState;

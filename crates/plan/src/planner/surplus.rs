@@ -16,8 +16,8 @@ use windlass_api::binding::BindingState;
 use windlass_api::collections::CollectMap;
 use windlass_api::scoped::Binding;
 use windlass_api::text;
-use windlass_render::data::{AffectedVolumes, DataRecord};
-use windlass_render::deletion::is_container;
+use windlass_objects::data::{AffectedVolumes, DataRecord};
+use windlass_objects::deletion::is_container;
 use windlass_scheduler::{ExistingBinding, Schedule};
 
 use super::choice::{ChosenUnder, CurrentPolicy};

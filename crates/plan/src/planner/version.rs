@@ -6,7 +6,7 @@ use std::cell::RefCell;
 use windlass_api::binding::BindingSpec;
 use windlass_api::run::ClusterVersion;
 use windlass_api::scoped::Binding;
-use windlass_render::Cluster;
+use windlass_objects::Cluster;
 use windlass_status::assignment::Assignment;
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;

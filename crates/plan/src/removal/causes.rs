@@ -4,8 +4,8 @@ use serde_json::Value;
 use windlass_api::binding::BindingState;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::work::RemovalMode;
-use windlass_render::deletion::{Cause, is_job};
-use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_objects::deletion::{Cause, is_job};
+use windlass_objects::manifest::{Manifest, ManifestId};
 
 use super::give_up;
 use crate::record::EVICTED;
@@ -91,7 +91,7 @@ fn may_change_immutable_field(id: &ManifestId, old: &Value, new: &Value) -> bool
 #[cfg(test)]
 mod tests {
     use serde_json::json;
-    use windlass_render::manifest::Source;
+    use windlass_objects::manifest::Source;
 
     use super::*;
 

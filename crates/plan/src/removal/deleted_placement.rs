@@ -6,7 +6,7 @@ use kube_core::ResourceExt;
 use serde_json::json;
 use windlass_api::registry::keys;
 use windlass_api::scoped::{Binding, Placement};
-use windlass_render::manifest::ManifestId;
+use windlass_objects::manifest::ManifestId;
 use windlass_status::digest::Digest;
 
 use super::{abandons, confirm, note_orphaning};

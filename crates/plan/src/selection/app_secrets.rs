@@ -18,10 +18,10 @@ use windlass_api::division::DEFAULT_PATH;
 use windlass_api::placement::ResourceSelectorTerm;
 use windlass_api::registry::keys;
 use windlass_api::registry::keys::DIVIDE_REPLICAS;
-use windlass_render::fields::{annotation, app_of, is_secret, label};
-use windlass_render::manifest::Manifest;
-use windlass_render::manifests_or_self;
-use windlass_render::secret_values::concealed;
+use windlass_objects::fields::{annotation, app_of, is_secret, label};
+use windlass_objects::manifest::Manifest;
+use windlass_objects::manifests_or_self;
+use windlass_objects::secret_values::concealed;
 use windlass_status::digest::Digest;
 use windlass_status::kubefleet::is_namespace;
 

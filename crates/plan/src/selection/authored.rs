@@ -16,8 +16,8 @@ use std::fmt::Write as _;
 
 use serde_json::Value;
 use windlass_api::PLACEMENT_GROUP;
-use windlass_render::manifest::{Manifest, ManifestId};
-use windlass_render::pods::items;
+use windlass_objects::manifest::{Manifest, ManifestId};
+use windlass_objects::pods::items;
 
 use super::left_out::{LeftOut, Reason};
 use super::rules::asks_for_token;

@@ -18,11 +18,11 @@ use serde_json::Value;
 use windlass_api::gitops::LASTING_FLAG;
 use windlass_api::registry::keys;
 use windlass_api::registry::keys::CONFIRMED;
-use windlass_render::confine::Privilege;
-use windlass_render::fields::{annotate, annotation};
-use windlass_render::manifest::{Manifest, Source};
-use windlass_render::secret_values::concealed;
-use windlass_render::{envelopes, is_vouched, manifests_or_self};
+use windlass_objects::confine::Privilege;
+use windlass_objects::fields::{annotate, annotation};
+use windlass_objects::manifest::{Manifest, Source};
+use windlass_objects::secret_values::concealed;
+use windlass_objects::{envelopes, is_vouched, manifests_or_self};
 
 use super::error::SelectError;
 

@@ -7,8 +7,8 @@ use std::sync::Arc;
 use kube_core::{DynamicObject, ResourceExt};
 use serde_json::Value;
 use windlass_api::labels::KUBECTL_LAST_APPLIED;
-use windlass_render::manifest::{Manifest, ManifestId};
-use windlass_render::replicas::{autoscaler_target, copy};
+use windlass_objects::manifest::{Manifest, ManifestId};
+use windlass_objects::replicas::{autoscaler_target, copy};
 
 use super::written::CLIENT_SIDE;
 

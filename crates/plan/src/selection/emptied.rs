@@ -16,8 +16,8 @@ use serde_json::json;
 use windlass_api::gitops::LASTING_HINT;
 use windlass_api::registry::keys::{DELETE_HELD, DELETION_PROTECTION};
 use windlass_api::scoped::Placement;
-use windlass_render::deletion::Protection;
-use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_objects::deletion::Protection;
+use windlass_objects::manifest::{Manifest, ManifestId};
 use windlass_status::digest::Digest;
 
 use super::held::{Judge, Sighting, format_first_names};

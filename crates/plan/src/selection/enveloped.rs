@@ -6,8 +6,8 @@ use kube_core::GroupVersionKind;
 use serde_json::Value;
 use windlass_api::collections::CollectMap;
 use windlass_migrate::snapshot::Edition;
-use windlass_render::ObjectId;
-use windlass_render::manifest::is_own;
+use windlass_objects::ObjectId;
+use windlass_objects::manifest::is_own;
 
 use super::authored::has_content;
 use super::rules::ApiFilter;

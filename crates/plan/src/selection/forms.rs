@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 use windlass_migrate::snapshot::{Former, SelectionSteps};
-use windlass_render::manifest::Manifest;
+use windlass_objects::manifest::Manifest;
 
 use super::left_out::{LeftOut, Reason};
 use super::rules::asks_for_token;

@@ -24,9 +24,9 @@ use windlass_api::registry::keys;
 use windlass_api::registry::keys::DELETE_HELD;
 use windlass_api::scoped::{Placement, Snapshot};
 use windlass_api::{ObjectKey, text};
-use windlass_render::fields::app_of;
-use windlass_render::manifest::{Manifest, ManifestId, Source};
-use windlass_render::{is_cluster_scoped, is_vouched};
+use windlass_objects::fields::app_of;
+use windlass_objects::manifest::{Manifest, ManifestId, Source};
+use windlass_objects::{is_cluster_scoped, is_vouched};
 use windlass_status::digest::Digest;
 
 use super::chosen::Meta;

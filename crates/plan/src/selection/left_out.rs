@@ -5,7 +5,7 @@ use std::fmt;
 
 use serde::Serialize;
 use windlass_api::text;
-use windlass_render::manifest::ManifestId;
+use windlass_objects::manifest::ManifestId;
 
 /// How many objects a note names for each reason.
 const NAMED: usize = 5;

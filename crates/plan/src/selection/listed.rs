@@ -19,10 +19,10 @@ use windlass_api::placement::ResourceSelectorTerm;
 use windlass_api::registry::keys;
 use windlass_api::registry::keys::ADDON_VOUCHED;
 use windlass_api::{PLACEMENT_GROUP, STORAGE_VERSION, text};
-use windlass_render::fields::{annotation, app_of};
-use windlass_render::manifest::Manifest;
-use windlass_render::secret_values::concealed;
-use windlass_render::{ObjectId, manifests_or_self};
+use windlass_objects::fields::{annotation, app_of};
+use windlass_objects::manifest::Manifest;
+use windlass_objects::secret_values::concealed;
+use windlass_objects::{ObjectId, manifests_or_self};
 use windlass_status::digest::Digest;
 
 use super::error::SelectError;

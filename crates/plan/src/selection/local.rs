@@ -6,13 +6,13 @@
 //! | the user IDs and SELinux labels that OpenShift gives a namespace | managed fields |
 //! | the project of a namespace in Rancher | the names of its labels and annotations |
 //! | the Secret of a certificate | cert-manager's annotation names a Certificate that is selected, too |
-//! | ConfigMaps with CA certificates that Istio and OpenShift put into each namespace | [`windlass_render::added`] |
+//! | ConfigMaps with CA certificates that Istio and OpenShift put into each namespace | [`windlass_objects::added`] |
 
 use std::collections::HashSet;
 
 use kube_core::{GroupVersionKind, ResourceExt};
 use serde_json::Value;
-use windlass_render::added::{self, AutoCreatedObject};
+use windlass_objects::added::{self, AutoCreatedObject};
 use windlass_status::kubefleet::is_namespace;
 
 use super::chosen::{Chosen, Meta};

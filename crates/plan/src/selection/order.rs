@@ -1,6 +1,6 @@
 //! The order of objects in a snapshot. The hash and the packing depend on it.
 
-use windlass_render::manifest::ManifestId;
+use windlass_objects::manifest::ManifestId;
 
 /// Kinds in sort order, regardless of their API group.
 const KINDS: [&str; 32] = [

@@ -5,7 +5,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use windlass_migrate::snapshot::Former;
-use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_objects::manifest::{Manifest, ManifestId};
 use windlass_status::digest::Digest;
 use windlass_status::kubefleet::resource_hash;
 

@@ -6,8 +6,8 @@ use std::sync::Arc;
 use kube_core::{ApiResource, DynamicObject, GroupVersionKind, ResourceExt};
 use windlass_api::ObjectKey;
 use windlass_api::registry::keys;
-use windlass_render::manifest::ManifestId;
-use windlass_render::secret_values::SecretValues;
+use windlass_objects::manifest::ManifestId;
+use windlass_objects::secret_values::SecretValues;
 
 use super::chosen::{Chosen, Meta};
 use super::renders::Listing;

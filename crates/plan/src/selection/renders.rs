@@ -22,7 +22,7 @@ use serde_json::{Value, json};
 use windlass_api::addon::{Addon, RenderedEnvelope};
 use windlass_api::registry::keys;
 use windlass_api::{ObjectKey, finalizers, text};
-use windlass_render::manifest::Manifest;
+use windlass_objects::manifest::Manifest;
 use windlass_status::digest::Digest;
 
 use super::error::SelectError;

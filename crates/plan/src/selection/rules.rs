@@ -7,7 +7,7 @@ use kube_core::GroupVersionKind;
 use serde_json::Value;
 use windlass_api::names::is_reserved_namespace;
 use windlass_api::{CLUSTER_GROUP, PLACEMENT_GROUP, class};
-use windlass_render::Confinement;
+use windlass_objects::Confinement;
 
 use super::proposed::ProposedObjects;
 use super::renders::Renders;

@@ -5,7 +5,7 @@ use kube_core::GroupVersionKind;
 use windlass_api::names::SERVICE_ACCOUNT;
 use windlass_api::registry::keys;
 use windlass_api::{CLUSTER_GROUP, PLACEMENT_GROUP};
-use windlass_render::added::{self, AutoCreatedObject};
+use windlass_objects::added::{self, AutoCreatedObject};
 
 use super::left_out::Reason;
 use super::rules::ApiFilter;

@@ -25,9 +25,9 @@ use windlass_api::gitops::objects::{
 };
 use windlass_api::registry::keys;
 use windlass_api::{PLACEMENT_GROUP, text};
-use windlass_render::deletion::holds_data;
-use windlass_render::fields::annotation;
-use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_objects::deletion::holds_data;
+use windlass_objects::fields::annotation;
+use windlass_objects::manifest::{Manifest, ManifestId};
 
 pub use self::used::WorkloadUses;
 use super::held::format_first_names;

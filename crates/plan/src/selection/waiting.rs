@@ -2,7 +2,7 @@
 //! They wait for the next version, because a change of the hub alone rolls nothing out.
 
 use windlass_migrate::snapshot::Edition;
-use windlass_render::manifest::Manifest;
+use windlass_objects::manifest::Manifest;
 
 use super::authored;
 use super::left_out::{LeftOut, Reason};

@@ -5,7 +5,7 @@ use std::fmt;
 use std::sync::Arc;
 
 use windlass_api::LabelSelector;
-use windlass_render::manifest::Manifest;
+use windlass_objects::manifest::Manifest;
 use windlass_scheduler::selector::Selector;
 
 /// The value of `minAvailable`.

@@ -6,9 +6,9 @@ use std::sync::Arc;
 use serde_json::Value;
 use windlass_api::placement::EnvelopeIdentifier;
 use windlass_migrate::snapshot::Edition;
-use windlass_render::manifest::Manifest;
-use windlass_render::replicas::autoscaler_target;
-use windlass_render::{is_divisible_envelope, manifests_or_self};
+use windlass_objects::manifest::Manifest;
+use windlass_objects::replicas::autoscaler_target;
+use windlass_objects::{is_divisible_envelope, manifests_or_self};
 
 use super::requests_division;
 use crate::identifier::{id_of, identifier_in};

@@ -4,7 +4,7 @@ pub mod packed;
 
 use std::sync::Arc;
 
-use windlass_render::manifest::Manifest;
+use windlass_objects::manifest::Manifest;
 
 use super::agent::order::Place;
 use super::plan::Group;

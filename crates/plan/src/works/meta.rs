@@ -11,7 +11,7 @@ use windlass_api::pull::{ManifestCondition, Work, WorkResourceIdentifier, WorkSt
 use windlass_api::registry::keys;
 use windlass_api::{Condition, ObjectKey, labels};
 use windlass_migrate::placed_object::HAS_RESTART_MARKS;
-use windlass_render::manifest::ManifestId;
+use windlass_objects::manifest::ManifestId;
 use windlass_status::conditions::status;
 use windlass_status::digest::Digest;
 

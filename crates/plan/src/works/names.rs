@@ -1,7 +1,7 @@
 //! Names of AppliedWorks and Works, and the placements that belong to a name.
 
 use windlass_api::{ObjectKey, names};
-use windlass_render::parent::{Parent, Rival};
+use windlass_objects::parent::{Parent, Rival};
 
 /// Usual name of the AppliedWork of a placement.
 #[must_use]

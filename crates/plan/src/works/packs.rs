@@ -9,7 +9,7 @@ use kube_core::ResourceExt;
 use serde_json::{Value, json};
 use windlass_api::pull::Work;
 use windlass_api::registry::keys;
-use windlass_render::manifest::Manifest;
+use windlass_objects::manifest::Manifest;
 
 /// A pack's `Group::part` is this offset plus the number in the pack's name. No snapshot has that many parts.
 pub(super) const FIRST_PART: usize = 1 << 30;

@@ -29,8 +29,8 @@ use windlass_api::pull::{Work, WorkSpec, WorkloadTemplate};
 use windlass_api::raw::RawObject;
 use windlass_api::registry::keys;
 use windlass_api::{ObjectKey, labels, names};
-use windlass_render::manifest::Manifest;
-use windlass_render::parent::unique;
+use windlass_objects::manifest::Manifest;
+use windlass_objects::parent::unique;
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::digest::Digest;
 

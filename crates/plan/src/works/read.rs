@@ -27,9 +27,9 @@ use windlass_api::placement::{
 use windlass_api::pull::{ManifestCondition, WorkResourceIdentifier};
 use windlass_api::registry::reasons;
 use windlass_api::{Condition, text};
-use windlass_render::differences::redact;
-use windlass_render::immutable::{RecreateOption, add_immutable_field_advice};
-use windlass_render::report::Reached;
+use windlass_objects::differences::redact;
+use windlass_objects::immutable::{RecreateOption, add_immutable_field_advice};
+use windlass_objects::report::Reached;
 use windlass_status::conditions::{find, status};
 
 use super::meta::WorkMeta;

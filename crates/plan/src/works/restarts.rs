@@ -1,4 +1,4 @@
-//! When a workload gets its new checksum ([`windlass_render::config`]) on a cluster with KubeFleet's agent. Pure.
+//! When a workload gets its new checksum ([`windlass_objects::config`]) on a cluster with KubeFleet's agent. Pure.
 //!
 //! That agent applies Works in any order, and goes on after an object that fails. So the hub first sends the new values,
 //! and the checksum only when the agent has applied them. The Works themselves show how far that has got.
@@ -12,8 +12,8 @@ use windlass_api::conditions::Stage;
 use windlass_api::placement::WhenToTakeOver;
 use windlass_api::pull::Work;
 use windlass_migrate::placed_object::HAS_RESTART_MARKS;
-use windlass_render::config::{self, ConfigIndex, checksum_in};
-use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_objects::config::{self, ConfigIndex, checksum_in};
+use windlass_objects::manifest::{Manifest, ManifestId};
 use windlass_status::defaults::EffectiveApply;
 
 use super::meta::WorkMeta;

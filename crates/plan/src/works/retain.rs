@@ -18,17 +18,17 @@ use windlass_api::conditions::{ManifestReason, Stage};
 use windlass_api::pull::{ManifestCondition, Work};
 use windlass_api::registry::keys;
 use windlass_api::{ObjectKey, labels, names};
-use windlass_render::data::{AffectedVolumes, VolumeHolder, VolumeInventory};
-use windlass_render::deletion::facts::HubFacts;
-use windlass_render::deletion::{
+use windlass_objects::data::{AffectedVolumes, VolumeHolder, VolumeInventory};
+use windlass_objects::deletion::facts::HubFacts;
+use windlass_objects::deletion::{
     self, Cause, Contents, Rollout, holds_data, is_container, is_crd, is_workload,
     may_hold_data_without_claims,
 };
-use windlass_render::generated::GeneratedFields;
-use windlass_render::manifest::{Manifest, ManifestId};
-use windlass_render::parent::unique;
-use windlass_render::succession::WorkloadSuccession;
-use windlass_render::volumes::{CLAIM, claim_prefixes, is_volume};
+use windlass_objects::generated::GeneratedFields;
+use windlass_objects::manifest::{Manifest, ManifestId};
+use windlass_objects::parent::unique;
+use windlass_objects::succession::WorkloadSuccession;
+use windlass_objects::volumes::{CLAIM, claim_prefixes, is_volume};
 use windlass_status::conditions::find;
 use windlass_status::health::is_custom;
 

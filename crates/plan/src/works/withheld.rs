@@ -5,12 +5,12 @@ use std::sync::Arc;
 
 use windlass_api::conditions::ManifestReason;
 use windlass_api::pull::Work;
-use windlass_render::ObjectId;
-use windlass_render::chart_crds::{self, Authorship, CrdAction};
-use windlass_render::fields::move_string_data_to_data;
-use windlass_render::generated::manifests_with_placed_values;
-use windlass_render::manifest::Manifest;
-use windlass_render::secret_values::has_references;
+use windlass_objects::ObjectId;
+use windlass_objects::chart_crds::{self, Authorship, CrdAction};
+use windlass_objects::fields::move_string_data_to_data;
+use windlass_objects::generated::manifests_with_placed_values;
+use windlass_objects::manifest::Manifest;
+use windlass_objects::secret_values::has_references;
 
 /// Whether a manifest is withheld from the agent. If an object is also in another Work, the agent reports that
 /// itself.

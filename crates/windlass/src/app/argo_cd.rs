@@ -10,11 +10,11 @@ use windlass_api::hooks::HELM_HOOK;
 use windlass_api::registry::keys;
 use windlass_api::text;
 use windlass_cluster::files::located::LocatedManifest;
+use windlass_objects::ObjectId;
+use windlass_objects::deletion::{holds_data, is_container};
+use windlass_objects::fields::{annotate, annotation, unannotate};
+use windlass_objects::hooks::{resolve_generate_name, split_annotation_list};
 use windlass_plan::identifier::{id_of, identifier_in};
-use windlass_render::ObjectId;
-use windlass_render::deletion::{holds_data, is_container};
-use windlass_render::fields::{annotate, annotation, unannotate};
-use windlass_render::hooks::{resolve_generate_name, split_annotation_list};
 
 const SYNC_WAVE: &str = "argocd.argoproj.io/sync-wave";
 const DELETE_POLICY: &str = "argocd.argoproj.io/hook-delete-policy";

@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use serde_json::Value;
 use windlass_api::registry::keys::HOOK;
-use windlass_render::fields::annotation;
-use windlass_render::hooks::validate_hooks;
-use windlass_render::manifest::Manifest;
+use windlass_objects::fields::annotation;
+use windlass_objects::hooks::validate_hooks;
+use windlass_objects::manifest::Manifest;
 
 /// Why the hooks among these objects can't run. With one object, that leaves out the limits for all of them together.
 pub(super) fn refusal_reason<'a>(objects: impl IntoIterator<Item = &'a Value>) -> Option<String> {

@@ -13,9 +13,9 @@ use windlass_api::{PLACEMENT_GROUP, text};
 use windlass_cluster::files::located::{DocumentPosition, LocatedManifest};
 use windlass_cluster::files::outline::{FieldPath, FieldStep};
 use windlass_frontend::stdio;
-use windlass_render::app_overrides::is_override;
-use windlass_render::spelling::closest;
-use windlass_render::{ObjectId, pointer};
+use windlass_objects::app_overrides::is_override;
+use windlass_objects::spelling::closest;
+use windlass_objects::{ObjectId, pointer};
 use windlass_sim::schema_check::{FieldFault, FieldProblem, field_problems};
 use windlass_views::table::line;
 

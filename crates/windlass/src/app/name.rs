@@ -18,8 +18,8 @@ use windlass_api::version::{
     LONGEST_AUTHOR, LONGEST_LINK, LONGEST_MESSAGE, LONGEST_REVISION, SIGNATURE_KEYS, Signature,
     VersionName, is_link,
 };
+use windlass_objects::fields::{annotate, unannotate};
 use windlass_plan::planner::resource_snapshots::naming::place_stamp;
-use windlass_render::fields::{annotate, unannotate};
 
 #[derive(clap::Args, Clone, Default)]
 pub(crate) struct NameFlags {

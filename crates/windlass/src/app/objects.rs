@@ -17,12 +17,12 @@ use windlass_api::registry::keys::DIVIDE_REPLICAS;
 use windlass_api::{CLUSTER_GROUP, ObjectKey, PLACEMENT_GROUP, addon, class, crd, text};
 use windlass_cluster::files::located::{self, DocumentPosition, LocatedManifest};
 use windlass_frontend::{Failure, objects};
+use windlass_objects::app_overrides::is_override;
+use windlass_objects::fields::{annotation, is_secret};
+use windlass_objects::{ObjectId, Part, Scope, is_cluster_scoped, refusal};
 use windlass_plan::selection::listed::{AppEnvelopeList, is_allowed_app_namespace, namespace_of};
 use windlass_plan::selection::matcher::{self, Term};
 use windlass_plan::selection::rules::ApiFilter;
-use windlass_render::app_overrides::is_override;
-use windlass_render::fields::{annotation, is_secret};
-use windlass_render::{ObjectId, Part, Scope, is_cluster_scoped, refusal};
 
 use super::kept::{KeptFlags, NamespaceFlags};
 use super::mistakes::{Mistakes, fail_on_problems};
@@ -150,7 +150,7 @@ impl AppObjects {
         if let Some(namespace) = Some(&key.namespace).filter(|it| filter.is_reserved(it)) {
             return Err(format!(
                 "namespace {namespace} is reserved; {}",
-                windlass_render::reserved_namespace_advice(namespace)
+                windlass_objects::reserved_namespace_advice(namespace)
             ));
         }
         let rules = AppObjectRules {

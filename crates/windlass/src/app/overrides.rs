@@ -2,8 +2,8 @@
 
 use serde_json::{Value, json};
 use windlass_api::{ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION, crd};
-use windlass_render::app_overrides::{AppOverride, is_override};
-use windlass_render::{ObjectId, certain_failure};
+use windlass_objects::app_overrides::{AppOverride, is_override};
+use windlass_objects::{ObjectId, certain_failure};
 
 /// A snapshot has the outlines in an annotation, and the hub caches those of all snapshots.
 const LARGEST_OUTLINES: usize = 64 * 1024;

@@ -4,11 +4,11 @@ use serde_json::Value;
 use windlass_api::registry::keys;
 use windlass_api::text;
 use windlass_cluster::files::located::LocatedManifest;
+use windlass_objects::app_overrides::may_set_secret_values;
+use windlass_objects::fields::{annotation, decode_base64_text, is_secret, unannotate};
+use windlass_objects::replicas::entry;
+use windlass_objects::{ObjectId, pointer};
 use windlass_plan::selection::app_secrets::source_label;
-use windlass_render::app_overrides::may_set_secret_values;
-use windlass_render::fields::{annotation, decode_base64_text, is_secret, unannotate};
-use windlass_render::replicas::entry;
-use windlass_render::{ObjectId, pointer};
 
 use super::placement::PlacementFile;
 

@@ -7,8 +7,8 @@ use std::path::PathBuf;
 use serde_json::{Value, json};
 use windlass_cluster::files::located::LocatedManifest;
 use windlass_cluster::{files, yaml};
+use windlass_objects::ObjectId;
 use windlass_plan::selection::rules::ApiFilter;
-use windlass_render::ObjectId;
 
 use super::kept::{KeptFlags, NamespaceFlags};
 use super::labels::parse_selector;

@@ -21,7 +21,7 @@ use windlass_frontend::kubernetes::{ApiErrorContext, scoped_apis};
 use windlass_frontend::{Failure, objects, suggest};
 use windlass_hub::caches::addons::addon_placement_name;
 use windlass_hub::caches::scoped::api_in;
-use windlass_render::spelling::closest;
+use windlass_objects::spelling::closest;
 use windlass_views::left_data;
 use windlass_views::naming::placement_text;
 use windlass_views::reference::{PLACEMENTS, addon_name};

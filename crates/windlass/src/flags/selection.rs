@@ -2,8 +2,8 @@
 //! them, so the short help leaves them out.
 
 use windlass_frontend::Failure;
+use windlass_objects::Confinement;
 use windlass_plan::selection::rules::ApiFilter;
-use windlass_render::Confinement;
 
 use super::values;
 

@@ -8,7 +8,7 @@ use windlass_api::addon::Addon;
 use windlass_api::scoped::{Placement, Scope};
 use windlass_cluster::ApiError;
 use windlass_frontend::objects;
-use windlass_render::ObjectId;
+use windlass_objects::ObjectId;
 use windlass_status::health::is_custom;
 
 use crate::app::envelopes::{objects_in, read_envelopes};

@@ -1,9 +1,9 @@
 use std::collections::BTreeMap;
 
 use serde_json::json;
-use windlass_render::Cluster;
-use windlass_render::variables::ClusterVariable;
-use windlass_render::variants::PlaceholderValues;
+use windlass_objects::Cluster;
+use windlass_objects::variables::ClusterVariable;
+use windlass_objects::variants::PlaceholderValues;
 use windlass_status::Digest;
 
 use super::*;

@@ -16,10 +16,10 @@ use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, text};
 use windlass_cluster::cache::once;
 use windlass_cluster::error::none_if_refused_or_missing;
+use windlass_objects::deletion::is_container;
 use windlass_plan::identifier::id_of;
 use windlass_plan::planner::status::selected_before;
 use windlass_plan::selection::proposed::ProposedObjects;
-use windlass_render::deletion::is_container;
 use windlass_views::naming::placement_text;
 
 use super::{ProposedFiles, list_placements};

@@ -1,4 +1,4 @@
-//! The generated values of single clusters ([`windlass_render::generated::own`]), on their way from the Addon's actor
+//! The generated values of single clusters ([`windlass_objects::generated::own`]), on their way from the Addon's actor
 //! to delivery. This is safe to lose: a Secret has each render, and delivery asks again for what it lacks.
 
 use std::collections::{BTreeMap, HashMap};
@@ -6,7 +6,7 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use windlass_api::ObjectKey;
-use windlass_render::generated::own::{OwnRenders, OwnValuesNeed};
+use windlass_objects::generated::own::{OwnRenders, OwnValuesNeed};
 
 /// By binding, and then by Addon. Clones share their state.
 #[derive(Clone, Default)]

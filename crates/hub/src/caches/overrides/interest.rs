@@ -14,9 +14,9 @@ use parking_lot::Mutex;
 use windlass_api::ObjectKey;
 use windlass_api::collections::CollectMap;
 use windlass_cluster::{Cache, CacheOptions, Change, Index};
+use windlass_objects::{ObjectId, Override, Subject};
 use windlass_plan::overrides::resolved::placement_key;
 use windlass_plan::selection::interest::{Placements, insert, take};
-use windlass_render::{ObjectId, Override, Subject};
 
 use super::Overrides;
 use super::cached::CachedOverrideKind;

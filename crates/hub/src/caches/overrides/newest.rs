@@ -109,8 +109,8 @@ mod tests {
     use serde_json::json;
     use windlass_api::binding::BindingSpec;
     use windlass_api::overrides::ClusterResourceOverride;
+    use windlass_objects::ObjectId;
     use windlass_plan::overrides::resolved::Resolved;
-    use windlass_render::ObjectId;
 
     use super::*;
     use crate::caches::overrides::{Overrides, parent_index_options};

@@ -7,12 +7,12 @@ use windlass_api::ObjectKey;
 use windlass_api::member::MemberCluster;
 use windlass_api::overrides::{ClusterResourceOverride, ResourceOverride};
 use windlass_api::scoped::Binding;
+use windlass_objects::{ObjectId, PlacementKey};
 use windlass_plan::overrides::copies::copy_of;
 use windlass_plan::overrides::missing::{Missing, Pending};
 use windlass_plan::overrides::resolved::{Resolved, placement_key};
 use windlass_plan::overrides::version::Version;
 use windlass_plan::owner::{named_by, parent_of_named};
-use windlass_render::{ObjectId, PlacementKey};
 
 use super::Overrides;
 use super::cached::CachedOverrideKind;

@@ -11,10 +11,10 @@ use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, PLACEMENT_GROUP};
 use windlass_cluster::clock::Instant;
 use windlass_cluster::{Cache, clock};
+use windlass_objects::{Cluster, ObjectId, Placed};
 use windlass_plan::overrides::kind::Kind;
 use windlass_plan::overrides::resolved::placement_key;
 use windlass_plan::overrides::version::Version;
-use windlass_render::{Cluster, ObjectId, Placed};
 use windlass_status::omissions::is_truncated;
 
 use super::Overrides;

@@ -12,14 +12,14 @@ use windlass_api::scoped::{Binding, Placement};
 use windlass_api::{ObjectKey, PLACEMENT_GROUP};
 use windlass_cluster::error::none_if_refused;
 use windlass_cluster::{ApiError, clock};
+use windlass_objects::deletion::facts::HubFacts;
+use windlass_objects::deletion::{Cause, Want};
+use windlass_objects::manifest::ManifestId;
 use windlass_plan::demand::{Bound, Picked, Reach, Selected, Stake, reach, selects_directly};
 use windlass_plan::owner::named_by;
 use windlass_plan::planner::rollback::rollback_in_force;
 use windlass_plan::planner::status::selected_before;
 use windlass_plan::record::ROLLED_BACK;
-use windlass_render::deletion::facts::HubFacts;
-use windlass_render::deletion::{Cause, Want};
-use windlass_render::manifest::ManifestId;
 use windlass_status::defaults::EffectiveApply;
 use windlass_status::omissions::omitted_entries;
 

@@ -6,11 +6,11 @@ use std::collections::BTreeSet;
 use windlass_api::ObjectKey;
 use windlass_cluster::ApiError;
 use windlass_member::wants::Wants;
+use windlass_objects::deletion::Want;
+use windlass_objects::deletion::facts::HubFacts;
+use windlass_objects::manifest::ManifestId;
 use windlass_plan::works::agent::DeliveryKind;
 use windlass_plan::{removal, renames};
-use windlass_render::deletion::Want;
-use windlass_render::deletion::facts::HubFacts;
-use windlass_render::manifest::ManifestId;
 
 use super::{DropTrigger, HubWants, placement_key_of};
 use crate::caches::BY_CLUSTER;

@@ -7,14 +7,14 @@ use kube::ResourceExt;
 use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::gitops::has_tracking_marks;
 use windlass_api::text;
+use windlass_objects::availability::has_on_delete_strategy;
+use windlass_objects::config::ConfigIndex;
+use windlass_objects::manifest::{Manifest, ManifestId};
+use windlass_objects::services::{PodEvidence, RouteState, Topology, TopologyChange};
 use windlass_plan::planner::DesiredPlacement;
 use windlass_plan::planner::checksums::ChecksumForecast;
 use windlass_plan::record::CONFIG_CHECKSUMS;
 use windlass_plan::removal::selected;
-use windlass_render::availability::has_on_delete_strategy;
-use windlass_render::config::ConfigIndex;
-use windlass_render::manifest::{Manifest, ManifestId};
-use windlass_render::services::{PodEvidence, RouteState, Topology, TopologyChange};
 use windlass_status::defaults::EffectiveApply;
 
 use super::super::HubState;

@@ -5,17 +5,17 @@ use std::sync::Arc;
 use windlass_api::ObjectKey;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Binding, Placement};
+use windlass_objects::data::{AffectedVolumes, DataRecord};
+use windlass_objects::deletion::facts::{
+    DeletionFacts, HubFacts, ObjectFacts, OwnerFacts, SurveyFacts,
+};
+use windlass_objects::deletion::{Cause, Protection, Rollout, is_container};
+use windlass_objects::generated::GeneratedFields;
+use windlass_objects::manifest::{Manifest, ManifestId};
+use windlass_objects::volumes::is_claim_of;
 use windlass_plan::removal;
 use windlass_plan::works::agent::DeliveryKind;
 use windlass_plan::works::retain::{contains, declared_data, may_own_unseen_claims};
-use windlass_render::data::{AffectedVolumes, DataRecord};
-use windlass_render::deletion::facts::{
-    DeletionFacts, HubFacts, ObjectFacts, OwnerFacts, SurveyFacts,
-};
-use windlass_render::deletion::{Cause, Protection, Rollout, is_container};
-use windlass_render::generated::GeneratedFields;
-use windlass_render::manifest::{Manifest, ManifestId};
-use windlass_render::volumes::is_claim_of;
 
 /// Whether an object is the StatefulSet of a claim. With KubeFleet's agent, the claim has a name such as `data-db-*`.
 pub(super) fn has_created(set: &Manifest, claim: &ManifestId) -> bool {

@@ -12,6 +12,17 @@ use windlass_api::{ObjectKey, values};
 use windlass_cluster::ApiError;
 use windlass_cluster::cache::once;
 use windlass_cluster::error::none_if_refused_or_missing;
+use windlass_objects::app_overrides::without_overrides;
+use windlass_objects::data::{AffectedVolumes, DataRecord, MAX_LISTED};
+use windlass_objects::deletion::facts::{
+    DeletionFacts, HubFacts, ObjectFacts, OwnerFacts, SurveyFacts,
+};
+use windlass_objects::deletion::{
+    Cause, Contents, Hold, Protection, Rollout, Verdict, Want, decide_deletion, is_container,
+    is_crd, is_kept, is_workload, may_hold_data_without_claims,
+};
+use windlass_objects::manifest::{Manifest, ManifestId};
+use windlass_objects::volumes::is_volume;
 use windlass_plan::identifier::id_of;
 use windlass_plan::loaded::LoadedAssignment;
 use windlass_plan::overrides::copies::copy_of;
@@ -20,17 +31,6 @@ use windlass_plan::overrides::version::Version;
 use windlass_plan::removal::has_disposable_data;
 use windlass_plan::selection::rules::ApiFilter;
 use windlass_plan::works::retain::{contains, expected_contents};
-use windlass_render::app_overrides::without_overrides;
-use windlass_render::data::{AffectedVolumes, DataRecord, MAX_LISTED};
-use windlass_render::deletion::facts::{
-    DeletionFacts, HubFacts, ObjectFacts, OwnerFacts, SurveyFacts,
-};
-use windlass_render::deletion::{
-    Cause, Contents, Hold, Protection, Rollout, Verdict, Want, decide_deletion, is_container,
-    is_crd, is_kept, is_workload, may_hold_data_without_claims,
-};
-use windlass_render::manifest::{Manifest, ManifestId};
-use windlass_render::volumes::is_volume;
 use windlass_status::assignment::Assignment;
 
 use super::super::listed::read_groups;

@@ -14,9 +14,9 @@ use windlass_api::{ObjectKey, PLACEMENT_GROUP};
 use windlass_cluster::cache::once;
 use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_cluster::{ApiError, clock};
+use windlass_objects::manifest::ManifestId;
 use windlass_plan::render;
 use windlass_plan::selection::proposed::ProposedObjects;
-use windlass_render::manifest::ManifestId;
 
 use super::super::HubState;
 use super::super::live::{self, Proposal};

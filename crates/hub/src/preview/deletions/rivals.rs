@@ -6,8 +6,8 @@ use kube::Client;
 use windlass_api::collections::StableSort;
 use windlass_api::text::{natural, some_of};
 use windlass_cluster::ApiError;
-use windlass_render::deletion::is_container;
-use windlass_render::manifest::ManifestId;
+use windlass_objects::deletion::is_container;
+use windlass_objects::manifest::ManifestId;
 
 use super::super::HubState;
 use super::super::live::Proposal;

@@ -6,13 +6,13 @@ use windlass_api::registry::keys;
 use windlass_api::registry::keys::KEEP;
 use windlass_api::scoped::Binding;
 use windlass_api::{Time, labels};
+use windlass_objects::manifest::Source;
 use windlass_plan::content::Content;
 use windlass_plan::overrides::permission;
 use windlass_plan::overrides::resolved::Resolved;
 use windlass_plan::overrides::version::Version;
 use windlass_plan::record::OVERRIDES_MAY;
 use windlass_plan::snapshots::LatestSnapshot;
-use windlass_render::manifest::Source;
 
 use super::super::tests::hub::{Hub, NOW, cluster, placement, selection};
 use super::super::{HubState, variants};

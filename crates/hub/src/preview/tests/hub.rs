@@ -11,6 +11,7 @@ use windlass_api::binding::BindingStatus;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::{Condition, ObjectKey, Time};
+use windlass_objects::manifest::Manifest;
 use windlass_plan::binding_status::refused;
 use windlass_plan::overrides::resolved::Resolved;
 use windlass_plan::overrides::version::Version;
@@ -20,7 +21,6 @@ use windlass_plan::selection::outcome::Selection;
 use windlass_plan::selection::rules::ApiFilter;
 use windlass_plan::snapshots::{Groups, LatestSnapshot, meta_of};
 use windlass_plan::{planner, render};
-use windlass_render::manifest::Manifest;
 use windlass_status::digest::Digest;
 
 use super::super::{Change, HubState, Kind, variants};

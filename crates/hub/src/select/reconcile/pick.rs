@@ -10,6 +10,8 @@ use windlass_api::collections::StableSort;
 use windlass_api::placement::ResourceIdentifier;
 use windlass_cluster::discovery::KnownKind;
 use windlass_migrate::snapshot::Former;
+use windlass_objects::fields::app_of;
+use windlass_objects::manifest::{Manifest, ManifestId};
 use windlass_plan::selection::chosen::{Chosen, Meta};
 use windlass_plan::selection::error::SelectError;
 use windlass_plan::selection::left_out::{self, LeftOut, Reason};
@@ -19,8 +21,6 @@ use windlass_plan::selection::rules::is_endpoints;
 use windlass_plan::selection::skipped::{is_helm_release, needs_author};
 use windlass_plan::selection::tool_objects::ToolSearch;
 use windlass_plan::selection::written::is_created_for;
-use windlass_render::fields::app_of;
-use windlass_render::manifest::{Manifest, ManifestId};
 
 use super::super::fetch::FetchedObject;
 use super::super::id_of;

@@ -3,9 +3,9 @@
 use proptest::prelude::*;
 use serde_json::{Value, json};
 use windlass_api::ObjectKey;
+use windlass_objects::Confinement;
 use windlass_plan::selection::error::SelectError;
 use windlass_plan::selection::rules::ApiFilter;
-use windlass_render::Confinement;
 
 use super::{Fixture, KINDS, labelled, term};
 

@@ -9,11 +9,11 @@ use windlass_api::registry::keys::DIVIDE_REPLICAS;
 use windlass_api::scoped::{Placement, SnapshotMeta};
 use windlass_api::{ObjectKey, labels};
 use windlass_migrate::snapshot::{Edition, RULES, ResourceHashes};
+use windlass_objects::manifest::Manifest;
 use windlass_plan::selection::outcome::{Selection, hash_of};
 use windlass_plan::selection::{order, sanitise};
 use windlass_plan::snapshots::{Groups, meta_of};
 use windlass_plan::workloads::{Scale, Workloads};
-use windlass_render::manifest::Manifest;
 use windlass_status::digest::Digest;
 
 use super::super::content_awaiting_next_version;

@@ -1,5 +1,5 @@
 use proptest::prelude::*;
-use windlass_render::differences::REDACTED;
+use windlass_objects::differences::REDACTED;
 use windlass_status::kubefleet::manifest_hash;
 
 use super::*;

@@ -1,5 +1,5 @@
 use windlass_api::labels;
-use windlass_render::fields::encode_base64;
+use windlass_objects::fields::encode_base64;
 
 use super::*;
 use crate::rules::filled::omit_cluster_filled_fields;

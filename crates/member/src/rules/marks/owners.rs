@@ -5,7 +5,7 @@ use kube::core::{DynamicObject, ResourceExt};
 use serde_json::{Value, json};
 use windlass_api::registry::keys;
 use windlass_api::work::{AppliedResourceMeta, AppliedWork};
-use windlass_render::deletion::CoOwner;
+use windlass_objects::deletion::CoOwner;
 
 use super::{FIELD_MANAGER, has_watch_label, precondition_op};
 

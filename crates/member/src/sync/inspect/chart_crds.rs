@@ -1,4 +1,4 @@
-//! Leaves the objects from a chart's folder `crds/` alone, unless [`windlass_render::chart_crds`] lets them be applied.
+//! Leaves the objects from a chart's folder `crds/` alone, unless [`windlass_objects::chart_crds`] lets them be applied.
 //!
 //! An object that stays may have no mark of the hub. So it is watched like one that is only compared, and that watch
 //! also remembers the decision until the object or the desired state changes.
@@ -11,9 +11,9 @@ use windlass_api::conditions::ManifestReason;
 use windlass_api::registry::keys;
 use windlass_api::work::Origin;
 use windlass_cluster::ApiError;
-use windlass_render::chart_crds::{self, Authorship, CrdAction, KeepCause, KeptCrd};
-use windlass_render::deletion::is_crd;
-use windlass_render::manifest::Problem;
+use windlass_objects::chart_crds::{self, Authorship, CrdAction, KeepCause, KeptCrd};
+use windlass_objects::deletion::is_crd;
+use windlass_objects::manifest::Problem;
 use windlass_status::managed_fields::Fields;
 
 use super::Inspector;

@@ -1,7 +1,7 @@
 use windlass_api::ObjectKey;
-use windlass_render::parent::Parent;
-use windlass_render::revision::Known;
-use windlass_render::sync::ApplyTerms;
+use windlass_objects::parent::Parent;
+use windlass_objects::revision::Known;
+use windlass_objects::sync::ApplyTerms;
 
 use serde_json::json;
 

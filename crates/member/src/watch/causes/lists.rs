@@ -6,8 +6,8 @@ use kube::Client;
 use kube::api::ListParams;
 use kube::core::Request;
 use windlass_cluster::{ApiError, clock};
-use windlass_render::cause::stuck::find_stuck_pod;
-use windlass_render::cause::{Diagnosis, Evidence, Source, Workload, diagnose, needs_events};
+use windlass_objects::cause::stuck::find_stuck_pod;
+use windlass_objects::cause::{Diagnosis, Evidence, Source, Workload, diagnose, needs_events};
 
 use super::schedule::{FEW, WorkloadCheck};
 

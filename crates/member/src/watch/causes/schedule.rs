@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use windlass_api::cause::Cause;
 use windlass_cluster::clock::Instant;
-use windlass_render::cause::stuck::StuckPod;
-use windlass_render::cause::{Diagnoses, Diagnosis, Finding, State, Workload};
-use windlass_render::manifest::ManifestId;
+use windlass_objects::cause::stuck::StuckPod;
+use windlass_objects::cause::{Diagnoses, Diagnosis, Finding, State, Workload};
+use windlass_objects::manifest::ManifestId;
 
 use super::stuck::{PodDeletion, StuckPods};
 

@@ -2,8 +2,8 @@
 
 use std::collections::BTreeMap;
 
-use windlass_render::cause::Finding;
-use windlass_render::cause::stuck::{DeletionObstacle, StuckPod};
+use windlass_objects::cause::Finding;
+use windlass_objects::cause::stuck::{DeletionObstacle, StuckPod};
 
 /// The cluster's answer to the deletion of a Pod.
 #[derive(Clone, Copy, PartialEq, Eq)]

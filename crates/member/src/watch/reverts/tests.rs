@@ -1,6 +1,6 @@
 use serde_json::json;
 use windlass_cluster::clock;
-use windlass_render::manifest::Manifest;
+use windlass_objects::manifest::Manifest;
 
 use super::*;
 use crate::testing::id_for;

@@ -12,7 +12,7 @@ use kube::runtime::watcher;
 use kube::{Api, Client};
 use parking_lot::Mutex;
 use windlass_cluster::{ApiError, Cache, CacheOptions, Change};
-use windlass_render::services::PodQuery;
+use windlass_objects::services::PodQuery;
 
 use crate::rules::webhooks::{WebhookBackend, has_ready_endpoint, is_ready_pod};
 use crate::watch::placed::{AT_ONCE, Wake, wait_for_initial_list};

@@ -2,7 +2,7 @@ use jiff::Timestamp;
 use windlass_api::binding::BindingStatus;
 use windlass_api::registry::condition_types::WORKLOAD_FAILING;
 use windlass_api::scoped::Binding;
-use windlass_render::cause::Source;
+use windlass_objects::cause::Source;
 use windlass_status::digest::Digest;
 
 use super::*;

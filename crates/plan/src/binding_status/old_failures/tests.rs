@@ -1,5 +1,5 @@
 use serde_json::json;
-use windlass_render::manifest::Problem;
+use windlass_objects::manifest::Problem;
 
 use super::*;
 use crate::binding_status::refused::filled;

@@ -1,9 +1,9 @@
 use windlass_api::binding::Progress;
 use windlass_api::cause::Cause;
 use windlass_api::scoped::Placement;
-use windlass_render::manifest::ManifestId;
-use windlass_render::report::Reached;
-use windlass_render::revision::{Kept, Unknown};
+use windlass_objects::manifest::ManifestId;
+use windlass_objects::report::Reached;
+use windlass_objects::revision::{Kept, Unknown};
 use windlass_status::digest::Digest;
 
 use super::*;

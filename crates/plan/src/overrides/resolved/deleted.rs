@@ -20,7 +20,7 @@ use windlass_api::ObjectKey;
 use windlass_api::collections::StableSort;
 use windlass_api::names::snapshot_index;
 use windlass_api::scoped::Binding;
-use windlass_render::ObjectId;
+use windlass_objects::ObjectId;
 
 use super::Resolved;
 use crate::overrides::version::Version;

@@ -8,8 +8,8 @@ use windlass_api::ObjectKey;
 use windlass_api::collections::CollectMap;
 use windlass_api::member::MemberCluster;
 use windlass_api::registry::keys;
-use windlass_render::cluster_rules::ClusterRules;
-use windlass_render::manifest::Manifest;
+use windlass_objects::cluster_rules::ClusterRules;
+use windlass_objects::manifest::Manifest;
 
 use super::Resolved;
 use crate::snapshots::{Groups, annotation, cluster_rules_of};

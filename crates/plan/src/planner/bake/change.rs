@@ -7,11 +7,11 @@ use std::sync::Arc;
 use serde_json::Value;
 use windlass_api::division::Shares;
 use windlass_migrate::snapshot::ResourceHashes;
-use windlass_render::Confinement;
-use windlass_render::config::uses_config;
-use windlass_render::confine::Privilege;
-use windlass_render::manifest::Manifest;
-use windlass_render::operated::stands_for_pods;
+use windlass_objects::Confinement;
+use windlass_objects::config::uses_config;
+use windlass_objects::confine::Privilege;
+use windlass_objects::manifest::Manifest;
+use windlass_objects::operated::stands_for_pods;
 
 use crate::content::Content;
 use crate::images::images_that_stay;

@@ -7,8 +7,8 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use windlass_api::division::DEFAULT_PATH;
 use windlass_api::registry::keys::DIVIDE_REPLICAS;
-use windlass_render::manifest::ManifestId;
-use windlass_render::replicas::may_be_divided;
+use windlass_objects::manifest::ManifestId;
+use windlass_objects::replicas::may_be_divided;
 
 use super::parties::{DivisionParticipant, recorded_divided_workloads};
 use crate::content::Content;

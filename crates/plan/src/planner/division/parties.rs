@@ -7,8 +7,8 @@ use windlass_api::binding::{BindingState, ObservedWorkload, ReplicaConflict};
 use windlass_api::division::Shares;
 use windlass_api::health::{Cause, unhealthy_state};
 use windlass_api::moves::Rebalance;
-use windlass_render::cluster_rules::ClusterRules;
-use windlass_render::{Cluster, ObjectId};
+use windlass_objects::cluster_rules::ClusterRules;
+use windlass_objects::{Cluster, ObjectId};
 use windlass_scheduler::division::{Quota, Rules};
 use windlass_status::ready::Readiness;
 

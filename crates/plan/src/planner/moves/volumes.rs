@@ -4,9 +4,9 @@ use std::sync::Arc;
 
 use serde_json::Value;
 use windlass_api::moves::MoveReason;
-use windlass_render::app_overrides::is_override;
-use windlass_render::data::DataRecord;
-use windlass_render::manifest::Manifest;
+use windlass_objects::app_overrides::is_override;
+use windlass_objects::data::DataRecord;
+use windlass_objects::manifest::Manifest;
 
 use super::MoveDecisions;
 use super::scheduled_copy::{ClusterCopy, ScheduledCopy};

@@ -24,8 +24,8 @@ use windlass_api::placement::{FailedResourcePlacement, PlacementStatus};
 use windlass_api::registry::condition_types::CHANGE_REQUIRED;
 use windlass_api::registry::reasons;
 use windlass_api::scoped::Binding;
-use windlass_render::cluster_rules::ClusterRules;
-use windlass_render::{Cluster, is_cluster_scoped};
+use windlass_objects::cluster_rules::ClusterRules;
+use windlass_objects::{Cluster, is_cluster_scoped};
 use windlass_status::freshness::lag;
 
 use super::{addon_of, cluster_shortage};

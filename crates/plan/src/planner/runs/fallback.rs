@@ -8,7 +8,7 @@ use windlass_api::names::master_snapshot;
 use windlass_api::placement::ApplyStrategy;
 use windlass_api::run::ClusterStatus;
 use windlass_api::scoped::UpdateRun;
-use windlass_render::hooks::Hook;
+use windlass_objects::hooks::Hook;
 use windlass_rollout::run::RunInput;
 use windlass_status::assignment::Assignment;
 use windlass_status::runs::{clusters, has_started_rollback, index_used};

@@ -10,7 +10,7 @@ use windlass_api::registry::{condition_types, keys, reasons};
 use windlass_api::run::{ClusterStatus, TaskType, UpdateRunStatus};
 use windlass_api::scoped::UpdateRun;
 use windlass_api::text;
-use windlass_render::Cluster;
+use windlass_objects::Cluster;
 use windlass_rollout::run::{ConditionStamp, has_nothing_to_go_back_to};
 use windlass_status::assignment::OverrideSnapshots;
 use windlass_status::conditions;

@@ -12,7 +12,7 @@ use windlass_api::decisions::RollbackRequest;
 use windlass_api::names::master_snapshot;
 use windlass_api::registry::keys;
 use windlass_api::scoped::{Binding, Scope, UpdateRun};
-use windlass_render::Cluster;
+use windlass_objects::Cluster;
 use windlass_status::assignment::{Assignment, OverrideSnapshots};
 use windlass_status::runs::{clusters, index_used};
 

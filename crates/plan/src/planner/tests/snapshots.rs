@@ -13,7 +13,7 @@ use windlass_api::placement::{RolloutStrategy, RolloutStrategyType};
 use windlass_api::registry::keys;
 use windlass_api::scoped::SnapshotMeta;
 use windlass_api::scoped::{Binding, Placement};
-use windlass_render::manifest::Manifest;
+use windlass_objects::manifest::Manifest;
 use windlass_status::digest::Digest;
 
 use crate::packing::PART_LIMIT;

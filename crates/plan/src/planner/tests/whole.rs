@@ -7,7 +7,7 @@ use jiff::Timestamp;
 use serde::de::DeserializeOwned;
 use serde_json::{Value, json};
 use windlass_api::binding::BindingState;
-use windlass_render::deletion::Cause;
+use windlass_objects::deletion::Cause;
 
 use crate::planner::observed_state::{ObservedState, Writes};
 use crate::planner::open::OpenRun;

@@ -3,7 +3,7 @@
 use serde_json::{Value, json};
 use windlass_api::labels::KUBECTL_LAST_APPLIED;
 use windlass_migrate::snapshot::Edition;
-use windlass_render::manifest::Manifest;
+use windlass_objects::manifest::Manifest;
 
 use super::super::forms::{Forms, forms};
 use super::super::left_out::{LeftOut, Reason};

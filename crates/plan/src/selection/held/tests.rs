@@ -8,7 +8,7 @@ use windlass_api::ObjectKey;
 use windlass_api::placement::ResourceSelectorTerm;
 use windlass_api::registry::keys::{ADDON_VOUCHED, DELETE_HELD};
 use windlass_api::scoped::Placement;
-use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_objects::manifest::{Manifest, ManifestId};
 
 use super::super::matcher;
 use super::super::rules::ApiFilter;

@@ -4,10 +4,10 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 use windlass_api::gitops::objects::group_of;
-use windlass_render::config::is_config;
-use windlass_render::manifest::{Manifest, ManifestId};
-use windlass_render::pods::{items, pod_depends_on};
-use windlass_render::{ObjectId, manifests_or_self};
+use windlass_objects::config::is_config;
+use windlass_objects::manifest::{Manifest, ManifestId};
+use windlass_objects::pods::{items, pod_depends_on};
+use windlass_objects::{ObjectId, manifests_or_self};
 
 /// What some objects refer to.
 pub struct WorkloadUses<'a> {

@@ -4,10 +4,10 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
-use windlass_render::deletion::Want;
-use windlass_render::deletion::facts::HubFacts;
-use windlass_render::manifest::ManifestId;
-use windlass_render::parent::Parent;
+use windlass_objects::deletion::Want;
+use windlass_objects::deletion::facts::HubFacts;
+use windlass_objects::manifest::ManifestId;
+use windlass_objects::parent::Parent;
 
 use super::{run_length_decode, run_length_encode};
 

@@ -10,8 +10,8 @@
 use std::collections::BTreeSet;
 use std::sync::Arc;
 
-use windlass_render::deletion::is_crd;
-use windlass_render::manifest::{Manifest, ManifestId};
+use windlass_objects::deletion::is_crd;
+use windlass_objects::manifest::{Manifest, ManifestId};
 use windlass_status::digest::Digest;
 
 use super::place_if_undeliverable;

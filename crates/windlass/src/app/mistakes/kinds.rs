@@ -3,8 +3,8 @@
 use serde_json::Value;
 use windlass_addons::render::kinds::{KindVersion, kind_versions};
 use windlass_cluster::files::outline::{FieldPath, FieldStep};
-use windlass_render::ObjectId;
-use windlass_render::spelling::closest;
+use windlass_objects::ObjectId;
+use windlass_objects::spelling::closest;
 
 use super::FieldMistake;
 

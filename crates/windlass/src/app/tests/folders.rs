@@ -1,7 +1,7 @@
 //! The placement, the overrides, the sources of Secrets and the hooks among an app's files.
 
 use serde_json::{Value, json};
-use windlass_render::ObjectId;
+use windlass_objects::ObjectId;
 
 use super::super::kept::NamespaceFlags;
 use super::super::objects::AppObjects;
@@ -459,7 +459,7 @@ fn what_would_silently_not_work_is_refused() {
         )
     };
     let store = annotated("external-secrets.io/v1, kind: SecretStore", "vault", "");
-    let ciphertext = windlass_render::fields::encode_base64("ENC[AES256_GCM,data:a]");
+    let ciphertext = windlass_objects::fields::encode_base64("ENC[AES256_GCM,data:a]");
     let generated = ENCRYPTED.replace(
         "sops: {version: '3'}",
         &format!("data: {{key: {ciphertext}}}"),

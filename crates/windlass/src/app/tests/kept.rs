@@ -4,8 +4,8 @@ use clap::Parser;
 use serde_json::{Value, json};
 use windlass_api::scoped::Placement;
 use windlass_cluster::files::located::LocatedManifest;
+use windlass_objects::ObjectId;
 use windlass_plan::selection::rules::ApiFilter;
-use windlass_render::ObjectId;
 
 use super::super::kept::{KeptFlags, NamespaceFlags};
 use super::super::objects::AppObjects;

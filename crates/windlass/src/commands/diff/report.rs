@@ -78,7 +78,7 @@ impl DiffReport {
 mod tests {
     use serde_json::json;
     use windlass_member::preview::ObjectPreview;
-    use windlass_render::manifest::ManifestId;
+    use windlass_objects::manifest::ManifestId;
 
     use super::*;
 

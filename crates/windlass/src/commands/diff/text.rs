@@ -6,7 +6,7 @@ use windlass_api::placement::PatchDetail;
 use windlass_frontend::comparison::Compared;
 use windlass_member::diff::between;
 use windlass_member::preview::ObjectPreview;
-use windlass_render::manifest::ManifestId;
+use windlass_objects::manifest::ManifestId;
 use windlass_views::manifest::versions;
 use windlass_views::table::line;
 

@@ -10,8 +10,8 @@ use windlass_cluster::error::none_if_refused;
 use windlass_cluster::{ApiError, Writer};
 use windlass_frontend::{Failure, api_failure};
 use windlass_hub::secret_values;
-use windlass_render::ObjectId;
-use windlass_render::secret_values::{SecretValues, ValuesSecret, has_references};
+use windlass_objects::ObjectId;
+use windlass_objects::secret_values::{SecretValues, ValuesSecret, has_references};
 
 use crate::app::envelopes::objects_in;
 use crate::app::secrets::is_encrypted;

@@ -6,7 +6,7 @@ use windlass_api::gitops::{ARGO_CD_SYNC_OPTIONS, FLUX_PRUNE};
 use windlass_api::raw::stored_size;
 use windlass_cluster::yaml;
 use windlass_frontend::Failure;
-use windlass_render::fields::annotate;
+use windlass_objects::fields::annotate;
 
 use crate::app::secrets::plain_text_warning;
 use crate::app::version::AppVersion;

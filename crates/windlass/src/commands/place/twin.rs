@@ -13,11 +13,11 @@ use windlass_cluster::ApiError;
 use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_frontend::kubernetes::{ApiErrorContext, scoped_apis};
 use windlass_frontend::{Failure, objects};
+use windlass_objects::app_overrides::is_override;
+use windlass_objects::deletion::is_workload;
+use windlass_objects::manifest::ManifestId;
 use windlass_plan::identifier::id_of;
 use windlass_plan::planner::status::selected_before;
-use windlass_render::app_overrides::is_override;
-use windlass_render::deletion::is_workload;
-use windlass_render::manifest::ManifestId;
 use windlass_views::naming::placement_text;
 
 use super::dropped::id_in_any_version;

@@ -18,8 +18,8 @@ use windlass_frontend::objects::existing;
 use windlass_frontend::plan::proposal::{is_placement, key_of_manifest};
 use windlass_frontend::plan::review::is_app_object;
 use windlass_frontend::{Failure, suggest};
-use windlass_render::ObjectId;
-use windlass_render::app_overrides::is_override;
+use windlass_objects::ObjectId;
+use windlass_objects::app_overrides::is_override;
 
 use crate::app::overrides::is_override_for;
 use crate::app::placement::{RequestedApp, is_for_files};

@@ -12,8 +12,8 @@ use windlass_frontend::Failure;
 use windlass_frontend::kubernetes::ApiErrorContext;
 use windlass_frontend::objects::{self, list_metadata};
 use windlass_hub::caches::overrides::without_effect::{Labels, idle, placed};
+use windlass_objects::Placed;
 use windlass_plan::overrides::kind::Kind;
-use windlass_render::Placed;
 
 /// Whether the caller passes all placements of the hub.
 #[derive(Clone, Copy, PartialEq, Eq)]

@@ -6,8 +6,8 @@ use windlass_api::ObjectKey;
 use windlass_api::overrides::{ClusterResourceOverride, ResourceOverride};
 use windlass_api::scoped::Binding;
 use windlass_cluster::ApiError;
+use windlass_objects::{ObjectId, placed};
 use windlass_plan::overrides::missing::StoreFailure;
-use windlass_render::{ObjectId, placed};
 
 use super::super::Overrides;
 use super::super::cached::CachedOverrideKind;

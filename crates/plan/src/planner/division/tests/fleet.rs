@@ -11,7 +11,7 @@ use windlass_api::placement::PlacementStatus;
 use windlass_api::registry::keys::DIVIDE_REPLICAS;
 use windlass_api::scoped::Binding;
 use windlass_gates::{Class, Problem};
-use windlass_render::manifest::Manifest;
+use windlass_objects::manifest::Manifest;
 use windlass_status::conditions::find;
 use windlass_status::digest::Digest;
 

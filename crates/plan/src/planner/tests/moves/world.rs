@@ -15,7 +15,7 @@ use windlass_api::registry::keys::{LEDGER, REBALANCE};
 use windlass_api::scoped::{Binding, UpdateRun};
 use windlass_api::{ObjectKey, Time};
 use windlass_gates::Class;
-use windlass_render::manifest::Manifest;
+use windlass_objects::manifest::Manifest;
 use windlass_rollout::run::is_over;
 use windlass_status::digest::Digest;
 

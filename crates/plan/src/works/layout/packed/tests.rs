@@ -1,7 +1,7 @@
 use proptest::prelude::*;
 use serde_json::json;
 use windlass_api::raw::stored_size;
-use windlass_render::revision::Known;
+use windlass_objects::revision::Known;
 
 use super::*;
 use crate::works::agent::order::{Part, Version};

@@ -8,14 +8,14 @@
 
 use serde_json::{Value, json};
 use windlass_api::placement::{EnvelopeIdentifier, EnvelopeType};
-use windlass_render::{
+use windlass_objects::{
     Cluster, Confinement, Opened, Part, PlacementKey, Rendered, Scope, View, render,
 };
 
 use crate::common::*;
 
 fn open(objects: Vec<Value>) -> Opened {
-    windlass_render::open(objects, &|_| None)
+    windlass_objects::open(objects, &|_| None)
 }
 
 fn envelope(namespace: Option<&str>, data: Value) -> Value {
@@ -182,7 +182,7 @@ fn invalid_content_error_names_the_envelope_and_key() {
     let refuses = |object: &Value| (object["kind"] == "Secret").then(|| "no".to_owned());
     let pair = json!({"a": manifest("v1", "Secret", Some("app"), "a"),
         "b": manifest("v1", "ConfigMap", Some("app"), "b")});
-    let opened = windlass_render::open(vec![envelope(Some("app"), pair.clone())], &refuses);
+    let opened = windlass_objects::open(vec![envelope(Some("app"), pair.clone())], &refuses);
     assert!(opened.problems.is_empty(), "{:?}", opened.problems);
     let refused: Vec<_> = opened
         .parts

@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 
 use proptest::prelude::*;
 use serde_json::{Value, json};
-use windlass_render::{Cluster, ObjectId, PlacementKey, Rendered, effects};
+use windlass_objects::{Cluster, ObjectId, PlacementKey, Rendered, effects};
 
 use crate::common::*;
 

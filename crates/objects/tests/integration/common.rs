@@ -10,7 +10,7 @@ use std::collections::BTreeMap;
 use serde_json::{Value, json};
 use windlass_api::overrides::{ClusterResourceOverrideSpec, ResourceOverrideSpec};
 use windlass_api::placement::EnvelopeIdentifier;
-use windlass_render::{
+use windlass_objects::{
     Cluster, Confinement, Override, Part, PlacementKey, RenderError, Rendered, Scope, View, render,
 };
 

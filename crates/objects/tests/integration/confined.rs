@@ -4,7 +4,7 @@
 
 use proptest::prelude::*;
 use serde_json::{Value, json};
-use windlass_render::{
+use windlass_objects::{
     Cluster, Confinement, ObjectId, Part, PlacementKey, Rendered, Scope, View, open, render,
 };
 
