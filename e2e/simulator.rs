@@ -1,5 +1,5 @@
-//! Simulated servers follow two recordings of a real one: the kinds in `crates/sim/src/builtin.txt`, and the answers in
-//! `crates/sim/tests/requests/answers.json`. This suite checks the recordings against a real server.
+//! Simulated servers follow two recordings of a real one: the kinds in `crates/simulator/src/builtin.txt`, and the answers in
+//! `crates/simulator/tests/requests/answers.json`. This suite checks the recordings against a real server.
 //!
 //! A server of the simulated version must match them exactly. A server of another version must have exactly the
 //! differences that are listed in `simulator/VERSION`.
@@ -7,7 +7,7 @@
 //! `WINDLASS_RECORD=1` writes these differences. On the simulated version, `WINDLASS_RECORD=FOLDER` writes the
 //! recordings instead. FOLDER has the Go modules `k8s.io/*`, for the field numbers of protocol buffers.
 
-#[path = "../crates/sim/tests/requests/run.rs"]
+#[path = "../crates/simulator/tests/requests/run.rs"]
 mod run;
 
 use std::collections::BTreeSet;
@@ -59,7 +59,7 @@ fn set_up() -> Server {
     Server {
         version: runtime.block_on(minor_version(&client)),
         simulated: runtime.block_on(async {
-            let server = windlass_sim::Server::new();
+            let server = windlass_simulator::Server::new();
             minor_version(&server.client()).await
         }),
         record: std::env::var_os("WINDLASS_RECORD").map(PathBuf::from),
@@ -77,7 +77,7 @@ fn recorded_builtin_kinds_match_a_real_api_server(server: &Server) {
         .filter(|(path, _)| builtin::is_version(path))
         .map(|(_, document)| server.get(document["serverRelativeURL"].as_str().unwrap(), JSON))
         .collect();
-    let recording = root().join("crates/sim/src/builtin.txt");
+    let recording = root().join("crates/simulator/src/builtin.txt");
     if server.writes_recordings() {
         let mut protos = Vec::new();
         if let Some(modules) = server.record.as_ref().filter(|folder| folder.is_dir()) {
@@ -96,7 +96,7 @@ fn recorded_builtin_kinds_match_a_real_api_server(server: &Server) {
 }
 
 fn recorded_responses_match_a_real_api_server(server: &Server) {
-    let folder = root().join("crates/sim/tests/requests");
+    let folder = root().join("crates/simulator/tests/requests");
     let steps = run::steps(&std::fs::read_to_string(folder.join("requests.txt")).unwrap());
     let found = server.runtime.block_on(run::run(&server.client, &steps));
     let recording = folder.join("answers.json");

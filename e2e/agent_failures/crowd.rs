@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use tokio::runtime::Runtime;
 use windlass_agent::AgentOptions;
 use windlass_cluster::{ConnectOptions, RequestCounter, connect};
-use windlass_sim::{Backup, Certificate, Server};
+use windlass_simulator::{Backup, Certificate, Server};
 use windlass_tests::deaths::ALONE;
 use windlass_tests::metrics::Requests;
 use windlass_tests::programs::free_port;

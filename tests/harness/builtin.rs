@@ -1,4 +1,4 @@
-//! Generates `crates/sim/src/builtin.txt`, the list of an API server's built-in kinds. The data comes from the server's
+//! Generates `crates/simulator/src/builtin.txt`, the list of an API server's built-in kinds. The data comes from the server's
 //! discovery and OpenAPI documents, without descriptions. A server doesn't publish protobuf field numbers, so those
 //! come from the `generated.proto` files of its Go modules.
 

@@ -4,7 +4,7 @@
 //! The keys are spelled here, and not taken from the product, so that a typo in the product fails a test.
 
 use serde_json::{Value, json};
-use windlass_sim::text;
+use windlass_simulator::text;
 
 use crate::programs::documents;
 use crate::{Fleet, eventually};

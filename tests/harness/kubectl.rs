@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use kube::client::Body;
 use serde_json::{Value, json};
-use windlass_sim::jsonpath;
+use windlass_simulator::jsonpath;
 
 use self::args::Args;
 use crate::reader::{Kind, Server};

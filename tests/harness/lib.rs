@@ -527,7 +527,7 @@ impl Fleet {
         })
     }
 
-    fn simulated_servers(&self) -> BTreeMap<String, windlass_sim::Server> {
+    fn simulated_servers(&self) -> BTreeMap<String, windlass_simulator::Server> {
         let simulated = self.simulated.as_ref().expect("the fleet is simulated");
         let simulated = simulated.lock().unwrap_or_else(PoisonError::into_inner);
         simulated.servers.clone()

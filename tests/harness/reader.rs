@@ -10,7 +10,7 @@ use kube::core::Request;
 use kube::core::params::ListParams;
 use kube::{Client, Config};
 use serde_json::{Value, json};
-use windlass_sim::jsonpath;
+use windlass_simulator::jsonpath;
 
 use crate::Fleet;
 use crate::time::Tasks;

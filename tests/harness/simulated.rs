@@ -6,7 +6,7 @@ use std::path::Path;
 use std::sync::Arc;
 
 use windlass_cluster::simulated::Wire;
-use windlass_sim::{Backup, Certificate, Node, Server, Workloads, WriteFault, text};
+use windlass_simulator::{Backup, Certificate, Node, Server, Workloads, WriteFault, text};
 
 use crate::time::{self, Tasks};
 

@@ -10,7 +10,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use windlass_api::registry::keys;
 pub(crate) use windlass_fakes::paths::{collection, path};
-use windlass_sim::Server;
+use windlass_simulator::Server;
 
 use crate::fleet::{MEMBER_CLUSTERS, MISSING, address, apply, merge};
 use crate::oracle::rules::{

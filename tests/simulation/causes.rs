@@ -8,7 +8,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use windlass_cluster::clock;
 use windlass_cluster::simulated::{self, Process, Wire};
-use windlass_sim::{Server, text};
+use windlass_simulator::{Server, text};
 
 use crate::alone;
 use crate::apps::rolling;

@@ -12,7 +12,7 @@ use http::{Method, Request, StatusCode};
 use serde_json::{Value, json};
 use windlass_cluster::clock;
 use windlass_cluster::simulated::{Process, Wire};
-use windlass_sim::{Server, text};
+use windlass_simulator::{Server, text};
 
 use crate::apps::{placement, rolling};
 use crate::fleet::{HUB, apply, ask, merge};

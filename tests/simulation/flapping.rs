@@ -8,7 +8,7 @@ use std::time::Duration;
 use serde_json::json;
 use windlass_cluster::clock;
 use windlass_cluster::simulated::{self, Process, Wire};
-use windlass_sim::Server;
+use windlass_simulator::Server;
 
 use crate::apps::{annotate, label, path_of, placement, rolling, write_class};
 use crate::fleet::HUB;
@@ -58,7 +58,7 @@ impl Counted {
         bindings.retain(|it| parent_of(it) == self.name && !is_deleted(it));
         let clusters = bindings
             .iter()
-            .map(|it| windlass_sim::text(it, "/spec/targetCluster").to_owned());
+            .map(|it| windlass_simulator::text(it, "/spec/targetCluster").to_owned());
         let now = Vec::from_iter(clusters);
         self.moves[0] += now.iter().filter(|it| !self.clusters.contains(it)).count();
         self.moves[1] += self.clusters.iter().filter(|it| !now.contains(it)).count();

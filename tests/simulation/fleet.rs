@@ -18,7 +18,7 @@ use windlass_cluster::simulated::{self, Wire};
 use windlass_hub::HubOptions;
 use windlass_hub::installed::StartCheck;
 use windlass_plan::selection::rules::ApiFilter;
-use windlass_sim::{Answer, Backup, Node, Server, Workloads};
+use windlass_simulator::{Answer, Backup, Node, Server, Workloads};
 
 pub(crate) const HUB: &str = "hub";
 /// A fleet has the first few of these.

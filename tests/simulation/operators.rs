@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 use windlass_cluster::clock;
 use windlass_cluster::process::Tasks;
 use windlass_cluster::simulated::{self, Process, Random};
-use windlass_sim::Server;
+use windlass_simulator::Server;
 
 use crate::agents::Crew;
 use crate::apps::{API, path, rolling};

@@ -570,7 +570,7 @@ fn oracle_imports_nothing_from_the_hub() {
         ["oracle", "oracle.rs", "wish.rs", "sharing/objects.rs"].map(|it| folder.join(it)),
     );
     // The simulated servers, and the simulated clock.
-    let allowed = ["sim:", "cluster::clock", "cluster::simulated"];
+    let allowed = ["simulator:", "cluster::clock", "cluster::simulated"];
     while let Some(path) = paths.pop() {
         if let Ok(entries) = std::fs::read_dir(&path) {
             paths.extend(entries.map(|it| it.unwrap().path()));

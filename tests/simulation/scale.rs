@@ -9,7 +9,7 @@ use std::time::{Duration, Instant};
 use serde_json::{Value, json};
 use windlass_cluster::clock;
 use windlass_cluster::simulated::{self, Process, Wire};
-use windlass_sim::{Server, text};
+use windlass_simulator::{Server, text};
 
 use crate::apps::{placement, rolling};
 use crate::fleet::{HUB, address, apply, epoch, new_folder, new_hub, new_member, options, runtime};

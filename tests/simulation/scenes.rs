@@ -4,7 +4,7 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use windlass_cluster::clock;
-use windlass_sim::Workloads;
+use windlass_simulator::Workloads;
 
 use crate::alone;
 use crate::fleet::{HUB, Template};

@@ -29,7 +29,7 @@ use std::time::Duration;
 use jiff::SignedDuration;
 use windlass_cluster::clock;
 use windlass_cluster::simulated::{self, Random};
-use windlass_sim::Backup;
+use windlass_simulator::Backup;
 
 use self::clerk::Clerk;
 use self::hubs::Hubs;
@@ -174,7 +174,7 @@ impl World {
         }
     }
 
-    fn hub(&self) -> &windlass_sim::Server {
+    fn hub(&self) -> &windlass_simulator::Server {
         self.stage.fleet.server(HUB)
     }
 

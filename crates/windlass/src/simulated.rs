@@ -10,7 +10,7 @@ use futures::{StreamExt, TryStreamExt};
 use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
 use serde_json::Value;
 use windlass_frontend::Failure;
-use windlass_sim::{Certificate, Node, Server, Workloads};
+use windlass_simulator::{Certificate, Node, Server, Workloads};
 
 use crate::crds;
 use crate::flags::join;

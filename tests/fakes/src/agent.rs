@@ -12,7 +12,7 @@ use jiff::SignedDuration;
 use serde_json::{Value, json};
 use windlass_api::labels::WORK_FINALIZER;
 use windlass_cluster::clock;
-use windlass_sim::text;
+use windlass_simulator::text;
 
 use crate::paths::path;
 

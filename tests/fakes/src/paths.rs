@@ -1,7 +1,7 @@
 //! The URL paths of objects, without discovery.
 
 use serde_json::Value;
-use windlass_sim::text;
+use windlass_simulator::text;
 
 /// The path of an object's collection.
 #[must_use]

@@ -4,7 +4,7 @@ use std::path::Path;
 
 use serde::Deserialize;
 use serde_json::{Value, json};
-use windlass_sim::text;
+use windlass_simulator::text;
 
 use super::args::Args;
 use super::{OrStderr, PATIENCE, PAUSE, object, paths, send};

@@ -11,7 +11,7 @@ use base64::engine::general_purpose::STANDARD;
 use jiff::{SignedDuration, Timestamp};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use windlass_sim::Contents;
+use windlass_simulator::Contents;
 
 use super::{KUBEFLEET, PULLED};
 use crate::agents::Agents;

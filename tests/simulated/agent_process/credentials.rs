@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use serde_json::json;
-use windlass_sim::Certificate;
+use windlass_simulator::Certificate;
 use windlass_tests::deaths::ALONE;
 use windlass_tests::{Fleet, HubProcess, eventually, within};
 

@@ -3,7 +3,7 @@
 use kube::config::Kubeconfig;
 use serde_json::Value;
 use windlass_cluster::{ApiError, ConnectOptions, RequestCounter, connect};
-use windlass_sim::{Certificate, Server};
+use windlass_simulator::{Certificate, Server};
 use windlass_tests::place::has_all;
 use windlass_tests::{Group, scenarios};
 

@@ -10,7 +10,7 @@ use serde_json::json;
 use windlass_cluster::clock::{self, Instant};
 use windlass_cluster::process::Tasks;
 use windlass_cluster::simulated::{Process, Wire};
-use windlass_sim::{Server, text};
+use windlass_simulator::{Server, text};
 
 use super::pod::Pod;
 use crate::alone;

@@ -3,7 +3,7 @@
 use std::sync::Arc;
 
 use serde_json::{Value, json};
-use windlass_sim::text;
+use windlass_simulator::text;
 
 use super::crowd::Crowd;
 use crate::apps::large::{self, CONFIGS, NAME};

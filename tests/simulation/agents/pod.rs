@@ -11,7 +11,7 @@ use windlass_api::names::{AGENT, HUB_NAMESPACE};
 use windlass_cluster::clock;
 use windlass_cluster::lease::step::Timing;
 use windlass_cluster::simulated::Process;
-use windlass_sim::{Server, text};
+use windlass_simulator::{Server, text};
 
 use crate::fleet::{address, ask};
 

@@ -1,7 +1,7 @@
 //! An app like an add-on, at a third of a real one's size: mostly CRDs that repeat each other.
 
 use serde_json::{Map, Value, json};
-use windlass_sim::Server;
+use windlass_simulator::Server;
 use windlass_status::digest::Digest;
 
 use super::{API, gadget_definition, path, path_of, rolling};

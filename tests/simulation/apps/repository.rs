@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
-use windlass_sim::text;
+use windlass_simulator::text;
 
 use super::listed::{label_envelope, listing};
 use super::{API, class_object, definition, rolling};

@@ -3,7 +3,7 @@
 use http::StatusCode;
 use serde_json::{Value, json};
 use windlass_cluster::clock;
-use windlass_sim::text;
+use windlass_simulator::text;
 
 use super::{DELAY, Fleet, delete, on_fleet};
 use crate::apps::{path_of, placement};

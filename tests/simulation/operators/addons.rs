@@ -6,7 +6,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use serde_json::{Value, json};
 use windlass_addons::pack::{Mark, Rules, pack_for_namespace};
 use windlass_api::registry::keys;
-use windlass_sim::{Server, text};
+use windlass_simulator::{Server, text};
 use windlass_status::Digest;
 
 use super::{APP, BOTH_MODES, Trial, Verdict, ensure, is_ready, live, placement, play};

@@ -1,7 +1,7 @@
 //! A custom resource fails as those of Flux do: only its conditions name the latest generation.
 
 use serde_json::{Value, json};
-use windlass_sim::{Server, text};
+use windlass_simulator::{Server, text};
 
 use super::{APP, BOTH_MODES, Trial, Verdict, ensure, live, placement, play, readiness};
 use crate::apps::{gadget_definition, path};

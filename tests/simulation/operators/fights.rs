@@ -7,7 +7,7 @@ use std::time::Duration;
 use serde_json::{Value, json};
 use windlass_cluster::clock;
 use windlass_cluster::process::Tasks;
-use windlass_sim::{Server, text};
+use windlass_simulator::{Server, text};
 
 use super::{APP, Trial, Verdict, edit, ensure, has_fields, is_ready, live, play, readiness};
 use crate::fleet::{Delivery, Fleet, MEMBERS};

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use windlass_cluster::clock;
-use windlass_sim::text;
+use windlass_simulator::text;
 
 use super::{APP, BOTH_MODES, Trial, Verdict, ensure, placement, play};
 use crate::apps::{API, path};

@@ -1,7 +1,7 @@
 //! What users have written to the hub. It differs from their wish after a restore, and while they apply several objects.
 
 use serde_json::Value;
-use windlass_sim::text;
+use windlass_simulator::text;
 
 use super::deletions::model::Flags;
 use super::history::Cluster;

@@ -11,7 +11,7 @@ use base64::engine::general_purpose::STANDARD;
 use http::{Method, StatusCode, Uri};
 use serde_json::Value;
 use windlass_cluster::clock::{self, Instant};
-use windlass_sim::{Server, text};
+use windlass_simulator::{Server, text};
 
 use super::view::{condition, items};
 use crate::fleet::{Fleet, HUB};

@@ -21,7 +21,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 use windlass_cluster::clock::Instant;
-use windlass_sim::text;
+use windlass_simulator::text;
 
 use super::authored::Policy;
 use super::health::Trouble;

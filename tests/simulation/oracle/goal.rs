@@ -1,7 +1,7 @@
 //! What an app still lacks of the state that users have asked for. The ending goes on until that is nothing.
 
 use serde_json::Value;
-use windlass_sim::text;
+use windlass_simulator::text;
 
 use super::objects::Part;
 use super::rest::has_latest;

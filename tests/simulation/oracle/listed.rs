@@ -2,7 +2,7 @@
 //! applies to exactly its own version.
 
 use serde_json::Value;
-use windlass_sim::text;
+use windlass_simulator::text;
 
 use super::Scene;
 use super::verdicts::{Rule, Situation, Verdicts};

@@ -11,7 +11,7 @@ use std::time::Duration;
 
 use jiff::Timestamp;
 use windlass_cluster::clock::{self, Instant};
-use windlass_sim::text;
+use windlass_simulator::text;
 
 use super::authored::Rebalance;
 use super::departures::{Departures, Reason};

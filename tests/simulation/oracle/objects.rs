@@ -12,7 +12,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use jiff::Timestamp;
 use serde_json::Value;
 use windlass_cluster::clock::{self, Instant};
-use windlass_sim::text;
+use windlass_simulator::text;
 
 use super::conduct::WORKS;
 use super::data::NamedData;

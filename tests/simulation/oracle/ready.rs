@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use serde_json::Value;
 use windlass_cluster::clock::{self, Instant};
-use windlass_sim::text;
+use windlass_simulator::text;
 
 use super::authored::Authored;
 use super::health::Trouble;

@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use serde_json::Value;
-use windlass_sim::text;
+use windlass_simulator::text;
 
 use super::health::Trouble;
 use super::history::{Assigned, Entry, Event, Origin, Past, Phase, RACE, Run};

@@ -11,7 +11,7 @@ use std::sync::Arc;
 
 use serde_json::{Value, json};
 use windlass_cluster::clock::{self, Instant};
-use windlass_sim::text;
+use windlass_simulator::text;
 
 use super::departures::Departures;
 use super::history::Cluster;

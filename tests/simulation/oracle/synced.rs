@@ -13,7 +13,7 @@ use std::sync::Arc;
 
 use serde_json::Value;
 use windlass_cluster::clock::{self, Instant};
-use windlass_sim::{Server, text};
+use windlass_simulator::{Server, text};
 
 use super::data::{is_left, reported_claims};
 use super::history::{Cluster, RACE};

@@ -4,7 +4,7 @@
 use std::sync::Arc;
 
 use serde_json::Value;
-use windlass_sim::text;
+use windlass_simulator::text;
 
 use super::history::Cluster;
 use super::verdicts::{Rule, Situation, Verdicts};

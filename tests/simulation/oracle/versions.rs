@@ -3,7 +3,7 @@
 use std::collections::BTreeMap;
 
 use serde_json::Value;
-use windlass_sim::text;
+use windlass_simulator::text;
 
 use super::Scene;
 use super::history::Cluster;

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use serde_json::Value;
-use windlass_sim::{Server, text};
+use windlass_simulator::{Server, text};
 
 use super::history::{Cluster, Origin, Phase};
 use crate::fleet::{Delivery, Fleet, HUB};

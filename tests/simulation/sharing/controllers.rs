@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use windlass_cluster::clock;
-use windlass_sim::Server;
+use windlass_simulator::Server;
 
 use super::objects::{FINALIZER, Key, Kind, claim_spec, is_bound, is_guarded, is_terminating};
 use crate::fleet::{Fleet, ask};

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use std::time::Duration;
 
 use windlass_cluster::clock;
-use windlass_sim::text;
+use windlass_simulator::text;
 
 use super::course::Sharing;
 use super::data::stays_for_data;

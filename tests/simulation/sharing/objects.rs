@@ -3,7 +3,7 @@
 use std::fmt;
 
 use serde_json::{Value, json};
-use windlass_sim::text;
+use windlass_simulator::text;
 
 pub(crate) const PLACEMENT_API: &str = "placement.kubernetes-fleet.io/v1beta1";
 pub(crate) const WIDGET_CRD: &str =

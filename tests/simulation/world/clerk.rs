@@ -8,7 +8,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use windlass_cluster::clock::{self, Instant};
-use windlass_sim::{Server, text};
+use windlass_simulator::{Server, text};
 
 use super::Stage;
 use crate::apps::path;

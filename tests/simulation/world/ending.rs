@@ -35,7 +35,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use windlass_cluster::clock::{self, Instant};
-use windlass_sim::text;
+use windlass_simulator::text;
 
 use super::World;
 use super::users::{REBALANCE, reference};

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use windlass_cluster::clock;
 use windlass_cluster::providers::Providers;
 use windlass_cluster::simulated::Wire;
-use windlass_sim::Server;
+use windlass_simulator::Server;
 
 use super::Stage;
 use super::troubles::Troubles;

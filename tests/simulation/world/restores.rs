@@ -5,7 +5,7 @@ use std::time::Duration;
 use serde_json::Value;
 use windlass_api::names::SECRETS_NAMESPACE;
 use windlass_cluster::clock;
-use windlass_sim::{Backup, Server};
+use windlass_simulator::{Backup, Server};
 
 use super::World;
 use crate::apps::{collection, gadget_definition, path};

@@ -7,7 +7,7 @@ use std::time::Duration;
 use parking_lot::Mutex;
 use serde_json::json;
 use windlass_cluster::clock::{self, Instant};
-use windlass_sim::{Workloads, WriteFault};
+use windlass_simulator::{Workloads, WriteFault};
 
 use super::Stage;
 use crate::fleet::{Delivery, HUB, add_node, delete, merge, workloads};

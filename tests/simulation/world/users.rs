@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 use windlass_cluster::clock;
-use windlass_sim::text;
+use windlass_simulator::text;
 
 use super::World;
 use crate::apps::{API, Manifest, annotate, gadget_definition, path};

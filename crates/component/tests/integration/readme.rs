@@ -66,7 +66,7 @@ mod tests {
     use kube::{Client, Resource};
     use serde::de::DeserializeOwned;
     use windlass_component::status::State;
-    use windlass_sim::{Certificate, Node, Server};
+    use windlass_simulator::{Certificate, Node, Server};
 
     use super::*;
 

@@ -16,7 +16,7 @@ use windlass_frontend::stdio;
 use windlass_objects::app_overrides::is_override;
 use windlass_objects::spelling::closest;
 use windlass_objects::{ObjectId, pointer};
-use windlass_sim::schema_check::{FieldFault, FieldProblem, field_problems};
+use windlass_simulator::schema_check::{FieldFault, FieldProblem, field_problems};
 use windlass_views::table::line;
 
 use self::kinds::kind_mistake;

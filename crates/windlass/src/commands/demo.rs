@@ -15,7 +15,7 @@ use windlass_cluster::signals::shutdown_signal;
 use windlass_cluster::{Writer, clock};
 use windlass_frontend::Failure;
 use windlass_frontend::stdio::print_line;
-use windlass_sim::Certificate;
+use windlass_simulator::Certificate;
 
 use self::step::StepWatcher;
 use crate::serve::log::{self, LogFormat};

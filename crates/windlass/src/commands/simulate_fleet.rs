@@ -15,7 +15,7 @@ use std::time::Duration;
 
 use windlass_frontend::Failure;
 use windlass_frontend::stdio::print_line;
-use windlass_sim::Certificate;
+use windlass_simulator::Certificate;
 
 use crate::simulated::{SimulatedFleet, create_kubeconfig_folder, join_all, raise_open_file_limit};
 

@@ -4,7 +4,7 @@ use std::sync::Arc;
 
 use http::Method;
 use serde_json::{Value, json};
-use windlass_sim::text;
+use windlass_simulator::text;
 
 use super::status::identifier;
 use super::{

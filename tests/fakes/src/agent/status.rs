@@ -3,7 +3,7 @@
 use jiff::Timestamp;
 use serde_json::{Value, json};
 use windlass_cluster::clock;
-use windlass_sim::text;
+use windlass_simulator::text;
 
 use super::{Behaviour, Reply, items, manifests, name_of};
 use crate::paths::collection;

@@ -51,7 +51,7 @@ async fn woken(queue: &Queue<ObjectKey>) -> bool {
 #[tokio::test]
 async fn creating_or_deleting_a_secret_queues_its_users() {
     let queue = Queue::new();
-    let client = windlass_sim::Server::new().client();
+    let client = windlass_simulator::Server::new().client();
     let watches = ReferenceWatches::new(client, None, queue.clone()).wakes(Wakes::OnIdentity);
     let chat = ObjectKey::namespaced("ai", "chat");
     watches.register_references(&chat, [(Kind::Secret, "keys")].into_iter());

@@ -14,7 +14,7 @@ use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use windlass_cluster::clock;
 use windlass_frontend::Failure;
-use windlass_sim::Server;
+use windlass_simulator::Server;
 
 use super::app::FAULTY_IMAGE;
 use crate::simulated::SimulatedFleet;

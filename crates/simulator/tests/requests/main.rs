@@ -12,7 +12,7 @@ mod run;
 use std::path::Path;
 
 use serde_json::{Value, json};
-use windlass_sim::Server;
+use windlass_simulator::Server;
 
 #[tokio::test]
 async fn simulated_responses_match_those_recorded_from_a_real_server() {

@@ -21,7 +21,7 @@
 //!
 //! # Where a change goes
 //!
-//! - **How a simulated API server answers:** this crate; first the request in `crates/sim/tests/requests/requests.txt`.
+//! - **How a simulated API server answers:** this crate; first the request in `crates/simulator/tests/requests/requests.txt`.
 
 mod accounts;
 mod action;
