@@ -35,7 +35,7 @@ use windlass_api::addon::render::HookPolicy;
 use windlass_api::collections::CollectMap;
 use windlass_api::text;
 use windlass_cluster::discovery::KnownKind;
-use windlass_cluster::{files, yaml};
+use windlass_files::yaml;
 use windlass_objects::{ObjectId, chart_crds, is_cluster_scoped};
 
 use crate::render_error::{RenderError, RenderFault};
@@ -147,7 +147,7 @@ pub(crate) fn documents(output: &[u8]) -> Result<Vec<Document>, RenderError> {
         .map_err(|_| object_rejected_error("the rendered chart is not UTF-8 text".to_owned()))?;
     let mut all = Vec::new();
     let (left, values_left) = (Cell::new(yaml::LARGEST), Cell::new(MOST_VALUES));
-    for chunk in files::documents(text) {
+    for chunk in windlass_files::documents(text) {
         let source = source_template(chunk);
         let values = yaml::read_counted(chunk, &left, &values_left).map_err(|error| {
             let why = match yaml::exceeded_limit(&error, yaml::LARGEST) {
@@ -159,7 +159,7 @@ pub(crate) fn documents(output: &[u8]) -> Result<Vec<Document>, RenderError> {
             };
             object_rejected_error(format!("{source}: {why}"))
         })?;
-        for value in values.into_iter().flat_map(files::items) {
+        for value in values.into_iter().flat_map(windlass_files::items) {
             match value {
                 Value::Null => {}
                 Value::Object(object) if object.is_empty() => {}

@@ -9,7 +9,6 @@
 //! | module | purpose |
 //! |---|---|
 //! | [`clock`] | real time, randomness, tasks: all other code gets them as inputs |
-//! | [`files`], [`yaml`] | files from users, read with kubectl's rules |
 //! | [`kubeconfig`], [`client`], `target` | from stored credentials to a client with limits and counters |
 //! | `providers` | tokens from the programs that an administrator has mounted |
 //! | [`proxy`] | the proxy for a server |
@@ -51,7 +50,6 @@ pub mod error;
 pub mod events;
 mod exchange;
 mod failpoint;
-pub mod files;
 pub mod gate;
 mod kind_of;
 pub mod kubeconfig;
@@ -75,7 +73,6 @@ mod timing;
 mod transport;
 pub mod worker;
 pub mod writer;
-pub mod yaml;
 
 pub use cache::{Cache, CacheOptions, CacheSet, Change, Index, Unreadable, version};
 pub use client::{ConnectError, ConnectOptions, connect};

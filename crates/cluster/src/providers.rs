@@ -37,7 +37,6 @@ use self::invocation::Invocation;
 pub use self::invocation::{ARGS_EXTENSION, CONFIG_EXTENSION, ENV_EXTENSION};
 use self::program::Runner;
 pub use self::tokens::TokenSource;
-use crate::files;
 use crate::kubeconfig::current_cluster;
 
 /// The number of cached tokens from which unused ones are dropped.
@@ -81,7 +80,7 @@ impl Providers {
         let Some(path) = path else {
             return Ok(Self::default());
         };
-        let providers = Self::new(&files::read(path)?);
+        let providers = Self::new(&windlass_files::read(path)?);
         providers.map_err(|why| format!("the credential providers in {}: {why}", path.display()))
     }
 

@@ -10,7 +10,7 @@ use serde_json::json;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::{ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION, values};
-use windlass_cluster::{ApiError, clock, files};
+use windlass_cluster::{ApiError, clock};
 use windlass_frontend::comparison::{Compared, Comparison, Objects, reported};
 use windlass_frontend::member_clusters::{Members, Use};
 use windlass_frontend::objects::existing;
@@ -219,7 +219,8 @@ pub(crate) async fn plan(
         )));
     }
     let parse = move || {
-        files::values_within(&text, LARGEST).and_then(|all| plan::files::Files::of(all, false))
+        windlass_files::values_within(&text, LARGEST)
+            .and_then(|all| plan::files::Files::of(all, false))
     };
     let parsed = clock::spawn_blocking("dashboard manifest", parse)
         .await

@@ -6,7 +6,7 @@ use std::sync::LazyLock;
 
 use serde_json::{Map, Value};
 use windlass_api::quantity::{Quantity, QuantityError};
-use windlass_cluster::files::outline::{FieldPath, FieldStep};
+use windlass_files::outline::{FieldPath, FieldStep};
 
 use crate::builtin;
 use crate::types::{MapSchema, Scalar, Type};

@@ -8,7 +8,7 @@ use std::collections::HashMap;
 
 use serde_json::Value;
 use windlass_api::registry::keys;
-use windlass_cluster::yaml;
+use windlass_files::yaml;
 use windlass_objects::chart_crds::source::{complete_mark, folder_mark, subchart_mark};
 use windlass_objects::fields::annotate;
 use windlass_status::Digest;

@@ -24,7 +24,7 @@ fn file(exec: &Value, more: &Value) -> String {
 }
 
 fn parse(text: &str) -> Result<Providers, String> {
-    Providers::new(&files::values(text)?)
+    Providers::new(&windlass_files::values(text)?)
 }
 
 fn tokens(providers: &Providers, member: &str, cluster: &Value) -> Result<TokenSource, String> {

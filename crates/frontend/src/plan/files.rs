@@ -149,7 +149,6 @@ pub(super) fn simulate_admission<K: DeserializeOwned>(
 #[cfg(test)]
 mod tests {
     use windlass_api::ObjectKey;
-    use windlass_cluster::files;
 
     use super::*;
 
@@ -163,7 +162,10 @@ mod tests {
     }
 
     fn of(documents: &[&str], is_named: bool) -> Result<Files, String> {
-        Files::of(files::values(&documents.join("\n---\n")).unwrap(), is_named)
+        Files::of(
+            windlass_files::values(&documents.join("\n---\n")).unwrap(),
+            is_named,
+        )
     }
 
     #[test]

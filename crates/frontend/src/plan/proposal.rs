@@ -240,7 +240,6 @@ fn immutability_violations(old: &Placement, new: &Placement) -> Vec<String> {
 
 #[cfg(test)]
 mod tests {
-    use windlass_cluster::files;
 
     use super::*;
 
@@ -265,7 +264,7 @@ mod tests {
     fn input_needs_between_one_and_a_hundred_placements() {
         let text = "kind: ConfigMap\napiVersion: v1\n---\n---\nkind: ClusterResourcePlacement\napiVersion: placement.kubernetes-fleet.io/v1\nmetadata: {name: web}\n";
         assert_eq!(
-            placements(files::values(text).unwrap()).unwrap()[0]["metadata"]["name"],
+            placements(windlass_files::values(text).unwrap()).unwrap()[0]["metadata"]["name"],
             "web"
         );
         let rows = [
@@ -277,7 +276,7 @@ mod tests {
             ),
         ];
         for (text, expected) in rows {
-            let error = placements(files::values(text).unwrap()).unwrap_err();
+            let error = placements(windlass_files::values(text).unwrap()).unwrap_err();
             assert!(error.contains(expected), "{error}");
         }
     }
@@ -362,8 +361,12 @@ mod tests {
                   spec: {{resourceSelectors: {}}}, {rest}}}",
                 selectors()
             );
-            let wanted =
-                identify_placement(files::values(&text).unwrap().pop(), None, None, "usual")?;
+            let wanted = identify_placement(
+                windlass_files::values(&text).unwrap().pop(),
+                None,
+                None,
+                "usual",
+            )?;
             build_placement(wanted, None, &[]).map(|made| made.placement)
         };
         for (metadata, rest, annotations) in [

@@ -3,7 +3,6 @@
 use std::path::Path;
 
 use serde_json::Value;
-use windlass_cluster::files;
 use windlass_frontend::Failure;
 use windlass_member::install;
 
@@ -12,7 +11,8 @@ pub(crate) fn load_rbac_rules(choice: &str) -> Result<Value, Failure> {
     if choice == "all" {
         return Ok(install::all_rights());
     }
-    let chosen = files::read(Path::new(choice)).map_err(|error| format!("--rights {error}"))?;
+    let chosen =
+        windlass_files::read(Path::new(choice)).map_err(|error| format!("--rights {error}"))?;
     extract_rbac_rules(chosen).map_err(|error| format!("--rights {choice}: {error}").into())
 }
 
@@ -94,7 +94,7 @@ mod tests {
             (&items.to_string(), "deployments"),
             (merged, "pods"),
         ] {
-            let rules = extract_rbac_rules(files::values(text).unwrap()).unwrap();
+            let rules = extract_rbac_rules(windlass_files::values(text).unwrap()).unwrap();
             assert_eq!(rules[0]["resources"], json!([resource]));
             assert!(
                 rules.to_string().contains("appliedworks/finalizers"),
@@ -111,7 +111,7 @@ mod tests {
             "[{apiGroups: [apps], resources: [Deployment], verbs: [get]}]",
             &format!("{role}---\n{role}"),
         ] {
-            let chosen = files::values(text).unwrap();
+            let chosen = windlass_files::values(text).unwrap();
             assert!(extract_rbac_rules(chosen).is_err(), "{text}");
         }
         assert!(

@@ -9,7 +9,7 @@ use windlass_api::gitops::objects::ARGO_CD_HOOK;
 use windlass_api::hooks::HELM_HOOK;
 use windlass_api::registry::keys;
 use windlass_api::text;
-use windlass_cluster::files::located::LocatedManifest;
+use windlass_files::located::LocatedManifest;
 use windlass_objects::ObjectId;
 use windlass_objects::deletion::{holds_data, is_container};
 use windlass_objects::fields::{annotate, annotation, unannotate};

@@ -15,7 +15,7 @@ use windlass_api::placement::EnvelopeIdentifier;
 use windlass_api::registry::keys;
 use windlass_api::registry::keys::DIVIDE_REPLICAS;
 use windlass_api::{CLUSTER_GROUP, ObjectKey, PLACEMENT_GROUP, addon, class, crd, text};
-use windlass_cluster::files::located::{self, DocumentPosition, LocatedManifest};
+use windlass_files::located::{self, DocumentPosition, LocatedManifest};
 use windlass_frontend::{Failure, objects};
 use windlass_objects::app_overrides::is_override;
 use windlass_objects::fields::{annotation, is_secret};

@@ -6,7 +6,7 @@ use serde::Deserialize;
 use serde_json::{Value, json};
 use windlass_api::ObjectKey;
 use windlass_api::placement::{ResourceSelectorTerm, SelectionScope};
-use windlass_cluster::files::located::{DocumentPosition, LocatedManifest};
+use windlass_files::located::{DocumentPosition, LocatedManifest};
 use windlass_frontend::plan::proposal::{is_placement, key_of_manifest};
 use windlass_objects::app_overrides::selectors_of;
 use windlass_objects::{ObjectId, is_cluster_scoped};

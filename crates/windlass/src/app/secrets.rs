@@ -3,7 +3,7 @@
 use serde_json::Value;
 use windlass_api::registry::keys;
 use windlass_api::text;
-use windlass_cluster::files::located::LocatedManifest;
+use windlass_files::located::LocatedManifest;
 use windlass_objects::app_overrides::may_set_secret_values;
 use windlass_objects::fields::{annotation, decode_base64_text, is_secret, unannotate};
 use windlass_objects::replicas::entry;

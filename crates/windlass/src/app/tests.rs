@@ -5,8 +5,8 @@ mod mistakes;
 use std::path::PathBuf;
 
 use serde_json::{Value, json};
-use windlass_cluster::files::located::LocatedManifest;
-use windlass_cluster::{files, yaml};
+use windlass_files::located::LocatedManifest;
+use windlass_files::yaml;
 use windlass_objects::ObjectId;
 use windlass_plan::selection::rules::ApiFilter;
 
@@ -279,7 +279,7 @@ fn printed_text_is_read_as_the_same_value() {
     );
     let value = json!({"texts": keys, "number": 1, "flag": true, "none": null});
     assert_eq!(
-        files::values(&yaml::write(&value).unwrap()).unwrap(),
+        windlass_files::values(&yaml::write(&value).unwrap()).unwrap(),
         [value]
     );
 }

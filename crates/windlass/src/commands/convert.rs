@@ -6,7 +6,6 @@ use serde_json::{Map, Value, json};
 use windlass_api::collections::CollectMap;
 use windlass_api::names::HUB_NAMESPACE;
 use windlass_api::{addon, crd, labels, runtime};
-use windlass_cluster::files;
 use windlass_frontend::{Failure, stdio};
 
 #[derive(clap::Args)]
@@ -26,7 +25,7 @@ struct ConvertedObject {
 pub(crate) fn run(args: &ConvertArgs) -> Result<(), Failure> {
     let mut text = String::new();
     let crds = crd::all_crds()?;
-    for object in files::read(&args.file)? {
+    for object in windlass_files::read(&args.file)? {
         let name = kind_and_name(&object);
         let converted = convert(object, &crds).map_err(|error| format!("{name}: {error}"))?;
         for field in converted.left_out {
@@ -219,12 +218,12 @@ mod tests {
     use super::*;
 
     fn converted(text: &str) -> Result<ConvertedObject, String> {
-        let mut objects = files::values(text).unwrap();
+        let mut objects = windlass_files::values(text).unwrap();
         convert(objects.remove(0), &crd::all_crds().unwrap()).map_err(|error| error.to_string())
     }
 
     fn values(text: &str) -> Vec<Value> {
-        files::values(text).unwrap()
+        windlass_files::values(text).unwrap()
     }
 
     #[test]

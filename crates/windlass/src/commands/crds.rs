@@ -73,7 +73,7 @@ mod tests {
         let dir = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../crds");
         let [english, russian] = ["", "doc-ru-"].map(|prefix| {
             let name = format!("{prefix}addons.windlass.dev_addonrepositories.yaml");
-            let crd = windlass_cluster::files::read(&dir.join(name)).unwrap();
+            let crd = windlass_files::read(&dir.join(name)).unwrap();
             let mut found = BTreeSet::new();
             for version in crd[0]["spec"]["versions"].as_array().unwrap() {
                 let name = version["name"].as_str().unwrap();

@@ -8,7 +8,7 @@ use std::path::PathBuf;
 use kube::Client;
 use prometheus::Registry;
 use serde_json::Value;
-use windlass_cluster::files::located::{self, LocatedManifest};
+use windlass_files::located::{self, LocatedManifest};
 use windlass_frontend::Failure;
 use windlass_frontend::kubernetes::connect::read_only_hub;
 use windlass_frontend::objects::existing;

@@ -3,7 +3,7 @@
 use std::cell::Cell;
 
 use serde_json::{Map, Value};
-use windlass_cluster::yaml;
+use windlass_files::yaml;
 
 use crate::Failure;
 

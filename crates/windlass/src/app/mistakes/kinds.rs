@@ -2,7 +2,7 @@
 
 use serde_json::Value;
 use windlass_addons::render::kinds::{KindVersion, kind_versions};
-use windlass_cluster::files::outline::{FieldPath, FieldStep};
+use windlass_files::outline::{FieldPath, FieldStep};
 use windlass_objects::ObjectId;
 use windlass_objects::spelling::closest;
 

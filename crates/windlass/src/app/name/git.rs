@@ -9,7 +9,7 @@ use url::Url;
 use windlass_api::collections::CollectMap;
 use windlass_api::registry::keys;
 use windlass_api::version::{DIRTY, VersionName};
-use windlass_cluster::files::located;
+use windlass_files::located;
 
 /// The mode of a symbolic link in a tree.
 const LINK_MODE: &str = "120000";

@@ -3,7 +3,7 @@
 use clap::Parser;
 use serde_json::{Value, json};
 use windlass_api::scoped::Placement;
-use windlass_cluster::files::located::LocatedManifest;
+use windlass_files::located::LocatedManifest;
 use windlass_objects::ObjectId;
 use windlass_plan::selection::rules::ApiFilter;
 

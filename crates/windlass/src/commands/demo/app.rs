@@ -4,7 +4,7 @@ use kube::ResourceExt;
 use kube::core::DynamicObject;
 use serde_json::{Value, json};
 use windlass_api::registry::keys;
-use windlass_cluster::{Writer, files};
+use windlass_cluster::Writer;
 use windlass_frontend::Failure;
 use windlass_frontend::kubernetes::{ApiErrorContext, resource_of};
 
@@ -73,7 +73,7 @@ async fn apply(
     let changes = [(IMAGE, json!(image)), (pointer, value)];
     let mut objects = Vec::new();
     for text in texts {
-        objects.extend(files::values(text)?);
+        objects.extend(windlass_files::values(text)?);
     }
     // A name that comes before its content is in the first status. Only a new placement must wait for its objects.
     if !image.ends_with(":1") {

@@ -4,7 +4,7 @@ use serde_json::Value;
 use windlass_api::crd;
 use windlass_api::gitops::{ARGO_CD_SYNC_OPTIONS, FLUX_PRUNE};
 use windlass_api::raw::stored_size;
-use windlass_cluster::yaml;
+use windlass_files::yaml;
 use windlass_frontend::Failure;
 use windlass_objects::fields::annotate;
 

@@ -2,7 +2,7 @@
 
 use serde_json::{Value, json};
 use windlass_addons::manifests::check_identity_fields;
-use windlass_cluster::files::located::LocatedManifest;
+use windlass_files::located::LocatedManifest;
 use windlass_frontend::Failure;
 use windlass_frontend::plan::proposal::is_placement;
 use windlass_frontend::plan::review::ProposedFiles;

@@ -4,6 +4,7 @@
 pub mod located;
 pub mod outline;
 mod syntax;
+pub mod yaml;
 
 use std::cell::Cell;
 use std::collections::BTreeSet;
@@ -14,7 +15,6 @@ use std::path::{Path, PathBuf};
 use serde_json::Value;
 
 use self::syntax::{RejectedDocument, SyntaxError};
-use crate::yaml;
 
 /// Reads the values in a file, in the manifests of a folder, or from standard input for `-`. Empty documents are
 /// omitted.
