@@ -1,14 +1,8 @@
-//! The requests that the CLI and the dashboard share: previews, comparisons, rollbacks, and actions on update runs.
+//! The requests that the CLI and the dashboard share: rollbacks, histories, and actions on update runs.
 //! All of them use the caller's credentials. The commands and `windlass_lifecycle` also share `kubernetes`, which
 //! connects to a hub and waits for objects, and `stdio`, which prints progress.
-//!
-//! # Where a change goes
-//!
-//! - **Previews of an app's files:** `plan/review.rs`; how selection sees them: `crates/hub/src/select/proposed.rs`;
-//!   Addons: `crates/hub/src/addons/draft.rs`.
 
 pub mod checks;
-pub mod comparison;
 pub mod decisions;
 pub mod fleeting_marks;
 pub mod history;
@@ -18,8 +12,6 @@ mod log;
 pub mod member_clusters;
 pub mod member_credentials;
 pub mod objects;
-pub mod plan;
-pub mod rebalance;
 pub mod retry;
 pub mod rollback;
 pub mod runs;

@@ -87,7 +87,7 @@ pub async fn owned_by<K: Scoped>(
     list(&api, Some(&placement_selector(&placement.name))).await
 }
 
-pub(crate) async fn bindings(
+pub async fn bindings(
     client: &Client,
     placement: &ObjectKey,
 ) -> Result<Vec<Binding>, Failure> {

@@ -13,7 +13,7 @@ mod download_limiter;
 pub mod draft;
 pub(crate) mod envelope_digests;
 mod envelopes;
-pub(crate) mod gates;
+pub mod gates;
 mod last_render;
 mod own_values;
 mod owner;

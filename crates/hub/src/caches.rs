@@ -5,7 +5,7 @@ pub(crate) mod classes;
 pub(crate) mod evictions;
 pub(crate) mod metadata;
 pub mod overrides;
-pub(crate) mod runs;
+pub mod runs;
 pub mod scoped;
 pub(crate) mod works;
 

@@ -3,8 +3,7 @@
 //! Watches fill the [`world`], and changes put names into queues. The actor of a placement ([`placement::actor`])
 //! selects resources ([`select`]), makes snapshots, schedules, rolls out and writes the status. [`delivery`] applies
 //! the desired content of bindings on their clusters, and [`members`] maintains the connections. If several processes
-//! run, only one acts at a time ([`windlass_cluster::lease::lead`]). [`observe`] reports to people and monitoring,
-//! and [`preview`] shows what would happen.
+//! run, only one acts at a time ([`windlass_cluster::lease::lead`]). [`observe`] reports to people and monitoring.
 //!
 //! # Modules
 //!
@@ -29,7 +28,6 @@
 //! | `override_snapshots`, `placement`, `addons` | the actors of overrides, placements and Addons |
 //! | `checks` | the actor that measures metric checks |
 //! | `log` | the actor that writes the logs of placements |
-//! | `preview` | what `windlass plan` shows |
 //! | `run` | the process |
 //!
 //! # Mechanisms
@@ -98,7 +96,6 @@ mod override_snapshots;
 mod own_statuses;
 mod owner;
 mod placement;
-pub mod preview;
 mod pull;
 mod queues;
 mod rate_limit;
@@ -106,7 +103,7 @@ mod restores;
 mod retainers;
 pub mod run;
 pub mod secret_values;
-mod select;
+pub mod select;
 mod storage;
 mod triggers;
 mod worker;

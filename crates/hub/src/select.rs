@@ -30,7 +30,7 @@
 //! it can affect, and these select again.
 
 mod current;
-pub(crate) mod divided;
+pub mod divided;
 mod emptied;
 mod excluded;
 mod fetch;
@@ -80,10 +80,10 @@ use self::held::HeldObjectTracker;
 pub(crate) use self::kept::Known;
 use self::kept::{SelectionCache, SelectionCacheInputs};
 use self::reconcile::SelectionAttempt;
-pub(crate) use self::remembered::previously_selected_objects;
+pub use self::remembered::previously_selected_objects;
 use self::settled::CompletedSelectionCache;
 use self::stored::SnapshotCheckCache;
-pub(crate) use self::stored::content_awaiting_next_version;
+pub use self::stored::content_awaiting_next_version;
 use self::tool_objects::ToolObjectMemory;
 use self::watches::SelectionWatches;
 
@@ -102,7 +102,7 @@ const AUTOMANAGED: &str = "kube-aggregator.kubernetes.io/automanaged";
 const BLIND: Duration = Duration::from_secs(30);
 
 /// Converts an outage or a rejection of the API server to a selection error.
-pub(crate) fn to_select_error(error: &ApiError) -> SelectError {
+pub fn to_select_error(error: &ApiError) -> SelectError {
     SelectError::Api {
         message: error.message().to_owned(),
         retry: error.is_transient(),
@@ -112,12 +112,12 @@ pub(crate) fn to_select_error(error: &ApiError) -> SelectError {
 /// Selects the resources of placements, and watches them for changes. Clones share their state. The watches end when
 /// the last clone is dropped.
 #[derive(Clone)]
-pub(crate) struct Resources {
+pub struct Resources {
     inner: Arc<ResourcesInner>,
 }
 
 /// Who selects.
-pub(crate) enum SelectionCaller {
+pub enum SelectionCaller {
     Hub,
     /// A command, which selects once with a discovery of its own. With a namespace, it selects only for
     /// ResourcePlacements in it, and needs no rights in other namespaces.
@@ -169,7 +169,7 @@ impl Resources {
     /// Creates an instance without starting any watch. `on_change` is called with the placements whose selection may
     /// have changed, and must return quickly. The discovery is refreshed when CRDs and APIServices change, which helps
     /// its other users, too.
-    pub(crate) fn new(
+    pub fn new(
         reader: SelectionCaller,
         client: Client,
         discovery: Discovery,
@@ -270,7 +270,7 @@ impl Resources {
     /// # Errors
     /// See [`SelectError`]. The placement keeps its watches, because they report when the problem is fixed. If the
     /// selectors themselves must be fixed, it keeps only the watches of the kinds that it selects now.
-    pub(crate) async fn select(
+    pub async fn select(
         &self,
         placement: &ObjectKey,
         selectors: &[ResourceSelectorTerm],

@@ -5,7 +5,7 @@ use std::collections::BTreeSet;
 use kube::ResourceExt;
 use windlass_api::member::{LeftData, MemberCluster};
 use windlass_api::{ObjectKey, text};
-use windlass_hub::preview::deletions::eviction::{DataEffect, JointEviction, PlacedObjects};
+use windlass_preview::forecast::deletions::eviction::{DataEffect, JointEviction, PlacedObjects};
 use windlass_views::left_data;
 use windlass_views::table::line;
 

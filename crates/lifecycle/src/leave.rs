@@ -21,8 +21,8 @@ use windlass_frontend::stdio::print_line;
 use windlass_frontend::{Failure, api_failure, lease, suggest};
 use windlass_hub::members::claims::is_the_hub;
 use windlass_hub::members::pull::account;
-use windlass_hub::preview::deletions::eviction::DataRequest;
 use windlass_plan::works::agent::DeliveryKind;
+use windlass_preview::forecast::deletions::eviction::DataRequest;
 
 use crate::fleet;
 use crate::fleet::cleanup::cleanup_commands;

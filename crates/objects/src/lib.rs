@@ -25,7 +25,7 @@
 //!   what a cluster says: `crates/member/src/removal/examiner.rs`; the cause: `crates/plan/src/removal/causes.rs`; what
 //!   a placement wants: `crates/plan/src/demand.rs`; what is in a Namespace: `crates/member/src/removal/contents.rs`.
 //! - **Which objects hold data; when it may go:** `volumes.rs`; `crates/plan/src/removal.rs`; in a placement's status:
-//!   `crates/plan/src/planner/left_data.rs`; in previews: `crates/hub/src/preview/deletions/data.rs`.
+//!   `crates/plan/src/planner/left_data.rs`; in previews: `crates/preview/src/forecast/deletions/data.rs`.
 //! - **When a CRD from a chart's `crds/` is applied:** the table in `chart_crds.rs`; on a cluster:
 //!   `crates/member/src/sync/inspect/chart_crds.rs`.
 //! - **Which fields are kept out of custom resources:** the table in `secret_values.rs`; the reads and writes:

@@ -48,7 +48,7 @@
 //!   `planner/wanted.rs` and `crates/rollout/src/run/regression.rs`; `planner/runs/fallback.rs`.
 //! - **Which stages a check measures:** `planner/runs/measured.rs`; which clusters: `crates/hub/src/checks/subject.rs`.
 //! - **Which clusters lack a dependency's latest version:** `planner/lag.rs`; `crates/hub/src/dependents.rs` passes
-//!   that to the dependent placements; in previews: `crates/hub/src/preview/gates/lag.rs`.
+//!   that to the dependent placements; in previews: `crates/preview/src/forecast/gates/lag.rs`.
 //! - **When a cluster fails over; which copy stays; when a copy is removed:** the tables in `planner/moves/timers.rs`
 //!   and `failback.rs`; `removal.rs` in that folder.
 //! - **The version of a replacement; its place in a run:** `planner/inherited_version.rs`;

@@ -5,7 +5,7 @@
 //!
 //! - **The default text of `status`; how clusters are grouped:** `app_summary.rs`; `groups.rs`.
 //! - **How commands name a placement; objects that they can't read; what they know with rights in one namespace:**
-//!   `reference.rs`; `crates/frontend/src/objects.rs`; `crates/hub/src/preview/tenant.rs`.
+//!   `reference.rs`; `crates/frontend/src/objects.rs`; `crates/preview/src/forecast/tenant.rs`.
 
 pub mod addon;
 pub mod app_summary;

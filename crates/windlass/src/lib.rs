@@ -32,7 +32,7 @@
 //!
 //! - **What `place` accepts; the order of its writes:** `app/objects.rs`; `commands/place/store.rs`.
 //! - **The hub's flags; what `status` and `run show` print; what `plan` prints:** `serve/hub.rs`; `crates/views`;
-//!   `crates/frontend/src/plan`.
+//!   `crates/preview/src/plan`.
 
 mod app;
 mod commands;

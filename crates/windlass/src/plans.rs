@@ -4,10 +4,10 @@ use std::collections::BTreeMap;
 
 use prometheus::Registry;
 use serde::Serialize;
-use windlass_frontend::plan::View;
-use windlass_frontend::plan::review::pull_request_comment;
-use windlass_frontend::plan::text::warning_lines;
 use windlass_frontend::{Failure, stdio};
+use windlass_preview::plan::View;
+use windlass_preview::plan::review::pull_request_comment;
+use windlass_preview::plan::text::warning_lines;
 use windlass_views::groups::WIDE_HINT;
 use windlass_views::naming::fleet_name;
 use windlass_views::table::line;

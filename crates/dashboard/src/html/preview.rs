@@ -4,10 +4,10 @@ use http::StatusCode;
 use maud::{Markup, html};
 use windlass_api::Condition;
 use windlass_api::text::{count, list};
-use windlass_frontend::plan::{View, deletions, ending, gates, moves, text};
-use windlass_hub::preview::deletions::{Action, Deletion};
-use windlass_hub::preview::{Cluster, Decided, Deleting, Fate};
 use windlass_plan::identifier::id_of;
+use windlass_preview::forecast::deletions::{Action, Deletion};
+use windlass_preview::forecast::{Cluster, Decided, Deleting, Fate};
+use windlass_preview::plan::{View, deletions, ending, gates, moves, text};
 use windlass_views::tone::{Badge, Tone};
 
 use super::parts::{

@@ -11,10 +11,10 @@ use windlass_api::binding::BindingState;
 use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::snapshot::ClusterDecision;
 use windlass_api::text;
-use windlass_hub::preview::with_assumed_heartbeats;
 use windlass_plan::planner::observed_state::ObservedState;
 use windlass_plan::planner::scheduling;
 use windlass_plan::snapshots::policy_index;
+use windlass_preview::forecast::with_assumed_heartbeats;
 
 pub(crate) struct SchedulingTabView {
     /// The scheduler's message about how many clusters match the policy.

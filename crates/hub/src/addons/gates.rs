@@ -31,7 +31,7 @@ const ADVISED: [&str; 3] = [
 ];
 
 /// Gives a placement the annotations of its Addon, and removes those that the Addon lacks.
-pub(crate) fn copy_gate_annotations(addon: &Addon, placement: &mut Placement) {
+pub fn copy_gate_annotations(addon: &Addon, placement: &mut Placement) {
     for key in COPIED {
         match addon.annotations().get(key) {
             Some(value) => placement.annotations_mut().insert(key.into(), value.into()),

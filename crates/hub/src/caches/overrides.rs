@@ -142,7 +142,7 @@ impl Overrides {
     }
 
     /// As [`Self::read_only`], for the ResourceOverrides of one namespace.
-    pub(crate) fn read_only_in_namespace(
+    pub fn read_only_in_namespace(
         client: &Client,
         caches: &CacheSet,
         namespace: &str,
@@ -163,7 +163,7 @@ impl Overrides {
     }
 
     /// Adds the overrides that a preview treats as applied, with their snapshots. The watches must have ended.
-    pub(crate) fn put_proposed(&self, proposed: &ProposedObjects) {
+    pub fn put_proposed(&self, proposed: &ProposedObjects) {
         self.put_proposed_of_kind::<ClusterResourceOverride>(proposed);
         self.put_proposed_of_kind::<ResourceOverride>(proposed);
     }
@@ -186,7 +186,7 @@ impl Overrides {
     }
 
     /// Waits until the API server rejects the initial list of one of the caches.
-    pub(crate) async fn wait_for_list_rejection(&self) -> ApiError {
+    pub async fn wait_for_list_rejection(&self) -> ApiError {
         tokio::select! {
             biased;
             error = wait_for_list_rejection(&self.of_cluster) => error,

@@ -154,7 +154,7 @@ impl Runs {
 }
 
 /// Reads the strategy of a new run from the API server.
-pub(crate) async fn fetch_strategy(
+pub async fn fetch_strategy(
     client: &Client,
     placement: &Placement,
     run: &UpdateRun,
@@ -174,14 +174,14 @@ pub(crate) async fn fetch_strategy(
 }
 
 /// The names that a run uses for its approval requests.
-pub(crate) fn approval_request_names(run: &UpdateRun) -> impl Iterator<Item = &String> {
+pub fn approval_request_names(run: &UpdateRun) -> impl Iterator<Item = &String> {
     let stages = run.status.iter().flat_map(|status| &status.stages_status);
     let tasks = stages.flatten().flat_map(tasks);
     tasks.filter_map(|task| task.approval_request_name.as_ref())
 }
 
 /// The run that a request belongs to.
-pub(crate) fn run_of(request: &ApprovalRequest) -> ObjectKey {
+pub fn run_of(request: &ApprovalRequest) -> ObjectKey {
     let namespace = request.metadata.namespace.as_deref().unwrap_or_default();
     ObjectKey::namespaced(namespace, &request.spec.parent_stage_rollout)
 }

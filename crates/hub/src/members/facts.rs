@@ -58,7 +58,7 @@ impl PushConnection {
 /// Minimum time between two writes of a cluster's heartbeat, in a fleet of that size
 /// (docs/development/design.md#heartbeats).
 #[must_use]
-pub(crate) fn heartbeat_every(cluster: &MemberCluster, fleet: usize) -> Duration {
+pub fn heartbeat_every(cluster: &MemberCluster, fleet: usize) -> Duration {
     let period = u64::from(pull::objects::period(cluster).unsigned_abs());
     Duration::from_secs(period.max(60 * fleet as u64 / FLEET_SHARE))
 }

@@ -5,7 +5,7 @@ use windlass_member::properties::VERSION;
 use windlass_objects::services::{SidecarPort, Topology, resolves_sidecar_ports};
 
 /// Empty if the cluster has not reported its version.
-pub(crate) fn cut_off_sidecar_ports(
+pub fn cut_off_sidecar_ports(
     cluster: &MemberCluster,
     app: &Topology<'_>,
 ) -> Vec<SidecarPort> {

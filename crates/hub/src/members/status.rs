@@ -163,7 +163,7 @@ pub(super) fn add_custom_properties(
 }
 
 /// Returns a function that sets conditions in the given list.
-pub(crate) fn condition_setter(
+pub fn condition_setter(
     list: &mut Vec<Condition>,
     observed_generation: Option<i64>,
     now: Timestamp,
@@ -297,18 +297,18 @@ pub(super) fn find_member_agent(agents: Option<&[AgentStatus]>) -> Option<&Agent
 }
 
 /// The entry of the member agent, which has the cluster's health and last heartbeat.
-pub(crate) fn member_agent_status(cluster: &MemberCluster) -> Option<&AgentStatus> {
+pub fn member_agent_status(cluster: &MemberCluster) -> Option<&AgentStatus> {
     find_member_agent(cluster.status.as_ref()?.agent_status.as_deref())
 }
 
-pub(crate) fn member_agent_status_mut(
+pub fn member_agent_status_mut(
     status: &mut MemberClusterStatus,
 ) -> Option<&mut AgentStatus> {
     let mut agents = status.agent_status.iter_mut().flatten();
     agents.find(|agent| agent.type_ == MEMBER_AGENT)
 }
 
-pub(crate) fn conditions_of(cluster: &MemberCluster) -> &[Condition] {
+pub fn conditions_of(cluster: &MemberCluster) -> &[Condition] {
     let status = cluster.status.as_ref();
     status
         .and_then(|s| s.conditions.as_deref())

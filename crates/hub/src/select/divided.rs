@@ -30,7 +30,7 @@ pub(crate) struct DividedSelection {
 
 /// Which of the workloads that ask for division are divided.
 #[derive(Clone, Copy, PartialEq, Eq)]
-pub(crate) enum DivisionScope {
+pub enum DivisionScope {
     All,
     /// The placement has no rules, so only those that already have counts keep them.
     Counted,
@@ -38,7 +38,7 @@ pub(crate) enum DivisionScope {
 
 impl DivisionScope {
     /// None if nothing is divided. `may_have_rules`: the class has `replicas`, or can't be used.
-    pub(crate) fn of(observed: &ObservedState, may_have_rules: bool) -> Option<Self> {
+    pub fn of(observed: &ObservedState, may_have_rules: bool) -> Option<Self> {
         match may_have_rules {
             true => Some(Self::All),
             false => observed
@@ -82,7 +82,7 @@ impl Resources {
     ///
     /// # Errors
     /// The hub's API server did not answer. Then nothing may be decided.
-    pub(crate) async fn split_divided_workloads(
+    pub async fn split_divided_workloads(
         &self,
         observed: &ObservedState,
         latest: Option<&Group>,

@@ -65,7 +65,7 @@ impl Resources {
     ///
     /// # Errors
     /// The hub's API server did not answer. Then nothing may be decided.
-    pub(crate) async fn held_edit_message(
+    pub async fn held_edit_message(
         &self,
         placement: &Placement,
         latest: Option<&Group>,

@@ -16,7 +16,7 @@ use super::{Resources, id_of};
 impl Resources {
     /// Lists the objects of excluded kinds in the namespaces that the last selection found. It omits objects that
     /// controllers own, and kinds that the user may not list.
-    pub(crate) async fn list_excluded_objects(
+    pub async fn list_excluded_objects(
         &self,
         placement: &ObjectKey,
     ) -> Result<Vec<LeftOut>, ApiError> {

@@ -201,7 +201,7 @@ impl Resources {
     ///
     /// # Errors
     /// The hub's API server did not answer. Then nothing may be decided.
-    pub(crate) async fn selection_with_held_objects(
+    pub async fn selection_with_held_objects(
         &self,
         placement: &Placement,
         latest: Option<&Group>,

@@ -8,7 +8,7 @@ use super::Resources;
 
 impl Resources {
     /// Stops the placement's complete watches, and edits their content. Returns whether that has changed anything.
-    pub(crate) fn put_proposed(&self, placement: &ObjectKey) -> bool {
+    pub fn put_proposed(&self, placement: &ObjectKey) -> bool {
         let (proposed, mut is_changed) = (self.inner.filter.proposed(), false);
         let is_proposed = |it: &Meta| it.metadata.resource_version.as_deref() == Some(VERSION);
         for (kind, _, cache) in self.inner.watches.used_by(placement) {

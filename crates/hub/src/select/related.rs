@@ -26,7 +26,7 @@ impl Resources {
     ///
     /// # Errors
     /// The hub's API server did not answer. What the hub may not read is left out.
-    pub(crate) async fn find_related_objects(
+    pub async fn find_related_objects(
         &self,
         placement: &ObjectKey,
         selection: &Selection,

@@ -12,7 +12,7 @@ use windlass_status::omissions::omitted_entries;
 
 /// The objects that the status lists. If that list was truncated, this awaits `stored`, the objects of the latest
 /// snapshot, and adds those that are missing.
-pub(crate) async fn previously_selected_objects<'a>(
+pub async fn previously_selected_objects<'a>(
     placement: &'a Placement,
     stored: impl Future<Output = Result<Vec<ResourceIdentifier>, ApiError>>,
 ) -> Result<Cow<'a, [ResourceIdentifier]>, SelectError> {

@@ -91,7 +91,7 @@ impl Resources {
 
     /// # Errors
     /// A version is not completely written, or the hub's API server did not answer.
-    pub(crate) async fn complete_selection_cached(
+    pub async fn complete_selection_cached(
         &self,
         placement: &Placement,
         latest: Option<&Group>,

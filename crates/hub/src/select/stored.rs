@@ -219,7 +219,7 @@ impl Resources {
     }
 
     /// Reads the latest snapshot of a placement, so that [`Self::hash_in`] does not have to read it again.
-    pub(crate) async fn fetch_and_cache_parts(
+    pub async fn fetch_and_cache_parts(
         &self,
         placement: &ObjectKey,
         group: &Group,
@@ -240,7 +240,7 @@ impl Resources {
     ///
     /// # Errors
     /// The hub's API server did not return the objects of the snapshot.
-    pub(crate) async fn hash_in(
+    pub async fn hash_in(
         &self,
         placement: &ObjectKey,
         latest: Option<&Group>,
@@ -298,7 +298,7 @@ impl Resources {
 }
 
 /// The content that waits for the next version, if `hash` from [`Resources::hash_in`] is the latest snapshot's.
-pub(crate) fn content_awaiting_next_version(
+pub fn content_awaiting_next_version(
     latest: Option<&Group>,
     selection: &Selection,
     hash: Digest,

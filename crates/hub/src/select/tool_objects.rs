@@ -80,7 +80,7 @@ fn ids_and_uids(all: &[Arc<Manifest>]) -> impl Iterator<Item = (ManifestId, Stri
 
 impl Resources {
     /// Tells the next selection which tool applies the placement.
-    pub(crate) fn set_tool_marks(&self, key: &ObjectKey, placement: &Placement) {
+    pub fn set_tool_marks(&self, key: &ObjectKey, placement: &Placement) {
         let marks = ToolMarks::of(&placement.metadata);
         let before = self
             .inner

@@ -4,10 +4,10 @@ use futures::{StreamExt, TryStreamExt, stream};
 use kube::Client;
 use windlass_api::member::MemberCluster;
 use windlass_cluster::ApiError;
-use windlass_hub::preview::deletions::eviction::{
+use windlass_objects::deletion::is_crd;
+use windlass_preview::forecast::deletions::eviction::{
     DataRequest, JointEviction, PlacedObjects, SharedContainer,
 };
-use windlass_objects::deletion::is_crd;
 
 use super::survey::{
     BoundPlacement, DrainPlan, PlacementToDrain, RemainingPlacement, RemainingReason, SharedWith,

@@ -9,8 +9,8 @@ use windlass_cluster::ApiError;
 use windlass_frontend::kubernetes::ApiErrorContext;
 use windlass_frontend::stdio::{self, print_line};
 use windlass_frontend::{Failure, objects};
-use windlass_hub::preview::deletions::eviction::{DataRequest, JointEviction};
 use windlass_plan::removal::deleted_placement::deleted_placement_of;
+use windlass_preview::forecast::deletions::eviction::{DataRequest, JointEviction};
 use windlass_views::left_data;
 
 use super::LeaveOptions;

@@ -10,12 +10,12 @@ use windlass_api::registry::keys;
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, PLACEMENT_GROUP};
 use windlass_frontend::suggest;
-use windlass_hub::preview::{self, Proposal};
 use windlass_objects::manifest::ManifestId;
 use windlass_objects::replicas::divided_field;
 use windlass_plan::selection::interest::{Interest, Object as Candidate};
 use windlass_plan::selection::matcher;
 use windlass_plan::selection::rules::ApiFilter;
+use windlass_preview::forecast::{self, Proposal};
 
 use super::RestoredObject;
 
@@ -56,7 +56,7 @@ pub(crate) async fn check_selection(
         exists,
         filter,
     };
-    let live = preview::read(hub, proposal, preview::UserReadScope::Fleet).await;
+    let live = forecast::read(hub, proposal, forecast::UserReadScope::Fleet).await;
     let live =
         live.map_err(|error| vec![format!("reading the hub failed: {}", error.message())])?;
     let selection = live.selection.map_err(|error| {

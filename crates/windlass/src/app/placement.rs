@@ -7,11 +7,11 @@ use serde_json::{Value, json};
 use windlass_api::ObjectKey;
 use windlass_api::placement::{ResourceSelectorTerm, SelectionScope};
 use windlass_files::located::{DocumentPosition, LocatedManifest};
-use windlass_frontend::plan::proposal::{is_placement, key_of_manifest};
 use windlass_objects::app_overrides::selectors_of;
 use windlass_objects::{ObjectId, is_cluster_scoped};
 use windlass_plan::selection::matcher::{self, Choice, Term, is_namespace};
 use windlass_plan::selection::rules::ApiFilter;
+use windlass_preview::plan::proposal::{is_placement, key_of_manifest};
 
 use super::kept::NamespaceFlags;
 

@@ -12,11 +12,11 @@ use windlass_api::registry::keys;
 use windlass_api::scoped::{Placement, Scope};
 use windlass_api::{ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION, text};
 use windlass_frontend::Failure;
-use windlass_frontend::plan::proposal::simulate_admission;
 use windlass_objects::fields::label;
 use windlass_objects::secret_values::{SecretValues, ValuesSecret, conceal};
 use windlass_objects::{ObjectId, manifests_or_self};
 use windlass_plan::selection::listed::{AppEnvelopeList, digest, namespace_of};
+use windlass_preview::plan::proposal::simulate_admission;
 use windlass_views::naming::placement_text;
 
 use super::envelopes::envelope_kind;

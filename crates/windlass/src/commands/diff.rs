@@ -15,15 +15,15 @@ use windlass_aggregator::readiness::State;
 use windlass_api::ObjectKey;
 use windlass_api::scoped::Placement;
 use windlass_api::text::count;
-use windlass_frontend::comparison::{Compared, Comparison, Objects, own_credentials, reported};
 use windlass_frontend::kubernetes::ApiErrorContext;
 use windlass_frontend::kubernetes::connect::read_only_hub;
 use windlass_frontend::member_clusters::{Members, no_cluster};
 use windlass_frontend::objects::existing;
 use windlass_frontend::{Failure, stdio, suggest};
-use windlass_hub::preview::tenant::{self, Visible};
-use windlass_hub::preview::{self, HubState, Proposal, Target};
 use windlass_member::preview::Question;
+use windlass_preview::comparison::{Compared, Comparison, Objects, own_credentials, reported};
+use windlass_preview::forecast::tenant::{self, Visible};
+use windlass_preview::forecast::{self, HubState, Proposal, Target};
 use windlass_views::naming;
 use windlass_views::placement::readiness;
 use windlass_views::table::line;
@@ -180,7 +180,7 @@ fn targets_by_cluster(
 ) -> Result<BTreeMap<String, Target>, Failure> {
     let (state, key) = (&visible.state, visible.state.picture.key());
     let targets = match visible.refusal {
-        None => preview::targets(state),
+        None => forecast::targets(state),
         Some(_) => tenant::targets(state),
     };
     let mut targets = targets.map_err(ToString::to_string)?;
@@ -287,7 +287,7 @@ async fn read_visible_state(
     let mut visible = tenant::read(hub, proposal)
         .await
         .context("reading the hub")?;
-    let unscaled = preview::ignore_scaling(hub, &mut visible.state).await;
+    let unscaled = forecast::ignore_scaling(hub, &mut visible.state).await;
     unscaled.context("reading the hub")?;
     Ok(visible)
 }

@@ -3,8 +3,8 @@
 use std::time::Duration;
 
 use windlass_frontend::Failure;
-use windlass_hub::preview::deletions::eviction::DataRequest;
 use windlass_lifecycle::drain::{self, DrainOptions};
+use windlass_preview::forecast::deletions::eviction::DataRequest;
 
 use crate::flags::connection::HubConnectionFlags;
 use crate::flags::{cluster, values};

@@ -5,8 +5,8 @@ use std::time::Duration;
 
 use clap::builder::NonEmptyStringValueParser;
 use windlass_frontend::Failure;
-use windlass_hub::preview::deletions::eviction::DataRequest;
 use windlass_lifecycle::leave::{self, LeaveOptions};
+use windlass_preview::forecast::deletions::eviction::DataRequest;
 
 use crate::flags::connection::{self, HubConnectionFlags};
 use crate::flags::{cluster, values};

@@ -12,12 +12,12 @@ use windlass_files::located::{self, LocatedManifest};
 use windlass_frontend::Failure;
 use windlass_frontend::kubernetes::connect::read_only_hub;
 use windlass_frontend::objects::existing;
-use windlass_frontend::plan::files::Files;
-use windlass_frontend::plan::input::Input;
-use windlass_frontend::plan::review::{ProposedApplyOptions, ProposedFiles};
-use windlass_frontend::plan::without::{Subject, WhatIf};
-use windlass_frontend::plan::{View, proposal};
 use windlass_plan::selection::rules::ApiFilter;
+use windlass_preview::plan::files::Files;
+use windlass_preview::plan::input::Input;
+use windlass_preview::plan::review::{ProposedApplyOptions, ProposedFiles};
+use windlass_preview::plan::without::{Subject, WhatIf};
+use windlass_preview::plan::{View, proposal};
 use windlass_views::naming;
 use windlass_views::reference::{PLACEMENTS, Reference, addon_name};
 

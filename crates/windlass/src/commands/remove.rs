@@ -18,9 +18,9 @@ use windlass_frontend::kubernetes::{ApiErrorContext, update};
 use windlass_frontend::runs::refused;
 use windlass_frontend::stdio::{self, print_line};
 use windlass_frontend::{Failure, objects, suggest};
-use windlass_hub::preview::deletions::eviction::DataRequest;
 use windlass_plan::planner::protection::is_protected;
 use windlass_plan::removal::abandons;
+use windlass_preview::forecast::deletions::eviction::DataRequest;
 use windlass_views::naming::owning_addon;
 
 use self::preview::RemovalPreview;

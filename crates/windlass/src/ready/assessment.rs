@@ -10,7 +10,7 @@ use windlass_api::class::GateReason;
 use windlass_api::registry::reasons;
 use windlass_api::scoped::Placement;
 use windlass_frontend::Failure;
-use windlass_hub::preview::{Proposal, tenant};
+use windlass_preview::forecast::{Proposal, tenant};
 
 use super::namespaces::NeededNamespaces;
 use super::runs::{self, RunWatch};

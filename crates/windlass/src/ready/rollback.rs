@@ -13,13 +13,13 @@ use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_cluster::ApiError;
 use windlass_frontend::{Failure, api_failure, decisions, lease, objects, suggest};
 use windlass_hub::caches::scoped::api_in;
-use windlass_hub::preview::gates::read_visible_gates;
-use windlass_hub::preview::{Proposal, tenant};
 use windlass_plan::planner::DesiredPlacement;
 use windlass_plan::planner::rollback::{
     deciding_run, is_users_rollback, rollback_in_force, rolling_rollback_id, undone_version,
 };
 use windlass_plan::selection::rules::ApiFilter;
+use windlass_preview::forecast::gates::read_visible_gates;
+use windlass_preview::forecast::{Proposal, tenant};
 use windlass_status::conditions::status;
 use windlass_status::decisions::rollback_condition;
 use windlass_status::runs::has_succeeded;

@@ -44,7 +44,7 @@ impl Overrides {
     /// Like [`Self::resolve`], as if every current version had a snapshot. Also returns the overrides that have none
     /// yet.
     #[must_use]
-    pub(crate) fn resolve_with_pending(
+    pub fn resolve_with_pending(
         &self,
         placement: &ObjectKey,
         objects: &[ObjectId<'_>],
@@ -163,7 +163,7 @@ impl Overrides {
     }
 
     /// The deleted overrides that bindings still refer to, each with its newest referenced snapshot.
-    pub(crate) fn deleted_but_referenced(
+    pub fn deleted_but_referenced(
         &self,
         resolved: &Resolved,
         bindings: &[Arc<Binding>],

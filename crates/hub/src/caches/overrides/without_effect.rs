@@ -113,7 +113,7 @@ impl Meant {
 impl Overrides {
     /// The overrides that may be intended for a placement.
     #[must_use]
-    pub(crate) fn meant(&self, placement: &Placed<'_>) -> Vec<Meant> {
+    pub fn meant(&self, placement: &Placed<'_>) -> Vec<Meant> {
         let mut meant = overrides_targeting_placement(&self.of_cluster, placement);
         meant.extend(overrides_targeting_placement(&self.of_namespace, placement));
         meant

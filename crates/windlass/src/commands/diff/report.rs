@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use windlass_frontend::comparison::Compared;
+use windlass_preview::comparison::Compared;
 use windlass_views::groups::{SharedText, counted};
 use windlass_views::table::line;
 

@@ -3,10 +3,10 @@
 use serde_json::Value;
 use similar::TextDiff;
 use windlass_api::placement::PatchDetail;
-use windlass_frontend::comparison::Compared;
 use windlass_member::diff::between;
 use windlass_member::preview::ObjectPreview;
 use windlass_objects::manifest::ManifestId;
+use windlass_preview::comparison::Compared;
 use windlass_views::manifest::versions;
 use windlass_views::table::line;
 

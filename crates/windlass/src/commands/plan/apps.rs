@@ -15,11 +15,11 @@ use windlass_cluster::ApiError;
 use windlass_cluster::error::none_if_refused_or_missing;
 use windlass_frontend::kubernetes::ApiErrorContext;
 use windlass_frontend::objects::existing;
-use windlass_frontend::plan::proposal::{is_placement, key_of_manifest};
-use windlass_frontend::plan::review::is_app_object;
 use windlass_frontend::{Failure, suggest};
 use windlass_objects::ObjectId;
 use windlass_objects::app_overrides::is_override;
+use windlass_preview::plan::proposal::{is_placement, key_of_manifest};
+use windlass_preview::plan::review::is_app_object;
 
 use crate::app::overrides::is_override_for;
 use crate::app::placement::{RequestedApp, is_for_files};

@@ -4,8 +4,8 @@ use serde_json::{Value, json};
 use windlass_addons::manifests::check_identity_fields;
 use windlass_files::located::LocatedManifest;
 use windlass_frontend::Failure;
-use windlass_frontend::plan::proposal::is_placement;
-use windlass_frontend::plan::review::ProposedFiles;
+use windlass_preview::plan::proposal::is_placement;
+use windlass_preview::plan::review::ProposedFiles;
 
 use crate::app::mistakes::{Mistakes, first_few, located, warn};
 use crate::plans::Format;
