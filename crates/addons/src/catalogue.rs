@@ -6,7 +6,6 @@ use std::collections::BTreeMap;
 use serde_json::json;
 use windlass_api::addon::chart::Unavailable;
 use windlass_api::addon::{ChartSpec, ChartVersion};
-use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::text::start_chars;
 use windlass_status::Digest;
 
@@ -180,7 +179,7 @@ impl<'a> Collector<'a> {
         Catalogue {
             charts: charts
                 .map(|(name, gathered)| (name, gathered.finish()))
-                .collect_map(),
+                .collect(),
             skipped: self.skipped,
         }
     }
@@ -286,7 +285,7 @@ pub fn chart_spec(
         })
         .collect();
     versions.extend(gone);
-    versions.stable_sort_by_key(|version| Reverse(Loose::parse(&version.version)));
+    versions.sort_by_cached_key(|version| Reverse(Loose::parse(&version.version)));
     let mut size: usize = versions.iter().map(json_size).sum();
     let mut at = versions.len();
     while size > CHART_LIMIT && at > 0 {

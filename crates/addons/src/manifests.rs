@@ -32,7 +32,6 @@ use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use serde_json::{Map, Value};
 use windlass_api::addon::render::HookPolicy;
-use windlass_api::collections::CollectMap;
 use windlass_api::text;
 use windlass_cluster::discovery::KnownKind;
 use windlass_files::yaml;
@@ -66,11 +65,7 @@ impl RenderedObjectKey {
     /// Some objects by their keys.
     pub(crate) fn index_objects(objects: &[Value]) -> BTreeMap<Self, &Value> {
         // Of two CRDs with one name, the first is placed.
-        objects
-            .iter()
-            .rev()
-            .map(|it| (Self::of(it), it))
-            .collect_map()
+        objects.iter().rev().map(|it| (Self::of(it), it)).collect()
     }
 }
 

@@ -22,7 +22,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use serde_json::{Value, json};
-use windlass_api::collections::CollectMap;
 use windlass_api::names::{is_hub_namespace, is_reserved_namespace};
 use windlass_api::raw::stored_size;
 use windlass_api::registry::keys;
@@ -268,7 +267,7 @@ fn fill_envelopes(
         data: items
             .into_iter()
             .map(|item| (item.key, item.object))
-            .collect_map(),
+            .collect(),
     });
     Ok(envelopes.collect())
 }

@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use jiff::Timestamp;
-use windlass_api::collections::StableSort;
 use windlass_api::conditions::{Reason, Stage, Status, placement_scheduled};
 use windlass_api::placement::{
     OmittedEntries, PerClusterPlacementStatus, PlacementPolicy, PlacementStatus, PlacementType,
@@ -379,7 +378,7 @@ pub(crate) fn condition_position(scope: Scope, type_: &str) -> Option<usize> {
 
 /// Sorts the conditions of a placement as the roll-up does: its own first, then the others by type.
 pub fn order(scope: Scope, list: &mut [Condition]) {
-    list.stable_sort_by(|a, b| {
+    list.sort_by(|a, b| {
         let place = |condition: &Condition| {
             condition_position(scope, &condition.type_).unwrap_or(usize::MAX)
         };
@@ -413,7 +412,7 @@ fn partition_by_selected(
     let (mut chosen, mut refused): (Vec<_>, Vec<_>) =
         decisions.iter().partition(|decision| decision.selected);
     for list in [&mut chosen, &mut refused] {
-        list.stable_sort_by(|a, b| (&a.cluster_name, &a.reason).cmp(&(&b.cluster_name, &b.reason)));
+        list.sort_by(|a, b| (&a.cluster_name, &a.reason).cmp(&(&b.cluster_name, &b.reason)));
     }
     chosen.dedup_by(|a, b| a.cluster_name == b.cluster_name);
     (chosen, refused)

@@ -9,7 +9,6 @@
 //! 5. the remaining minimal entries
 
 use serde::Serialize;
-use windlass_api::collections::StableSort;
 use windlass_api::conditions::Stage;
 use windlass_api::placement::PerClusterPlacementStatus as Entry;
 use windlass_api::raw::stored_size;
@@ -138,7 +137,7 @@ fn choose_detail_levels(
     room: usize,
 ) -> Vec<Option<EntryDetailLevel>> {
     let mut order: Vec<usize> = (0..entries.len()).collect();
-    order.stable_sort_by_key(|at| entries[*at].class); // Entries stay sorted by name within a class.
+    order.sort_by_key(|at| entries[*at].class); // Entries stay sorted by name within a class.
     let of = |class: EntryPriority| {
         let all = order.iter().copied();
         all.filter(move |at| entries[*at].class == class)

@@ -11,7 +11,6 @@
 use jiff::Timestamp;
 use windlass_api::Condition;
 use windlass_api::binding::BindingStatus;
-use windlass_api::collections::StableSort;
 use windlass_api::conditions::{AWAITS_CHANGE, Reason, Stage, Status};
 use windlass_api::placement::{
     OmittedDetail, PerClusterPlacementStatus, ResourceIdentifier, RolloutStrategyType,
@@ -367,6 +366,6 @@ fn sort_and_truncate<T: Clone>(
     identity: impl Fn(&T) -> &ResourceIdentifier,
 ) -> Option<Vec<T>> {
     let mut items: Vec<&T> = list.filter(|items| !items.is_empty())?.iter().collect();
-    items.stable_sort_by(|a, b| identity(a).cmp(identity(b)));
+    items.sort_by(|a, b| identity(a).cmp(identity(b)));
     Some(items.into_iter().take(LIST_LIMIT).cloned().collect())
 }

@@ -3,7 +3,6 @@
 
 use std::collections::BTreeMap;
 
-use windlass_api::collections::StableSort;
 use windlass_api::conditions::{Reason, Stage, Status};
 use windlass_api::scoped::Scope;
 use windlass_api::text;
@@ -231,7 +230,7 @@ fn index_mismatch_message(view: &AggregateView<'_>, clusters: &[ClusterStatusEnt
     }
     let mut groups: Vec<_> = groups.into_iter().collect();
     // The sort is stable. With equal counts, the shorter index comes first, so that 2 comes before 10.
-    groups.stable_sort_by_key(|(index, count)| {
+    groups.sort_by_cached_key(|(index, count)| {
         (
             index.is_none(),
             std::cmp::Reverse(*count),

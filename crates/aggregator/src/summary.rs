@@ -15,7 +15,6 @@ use std::fmt;
 
 use jiff::Timestamp;
 use windlass_api::cause::Cause;
-use windlass_api::collections::StableSort;
 use windlass_api::placement::RolloutStrategyType;
 use windlass_api::text;
 
@@ -150,7 +149,7 @@ fn group_failing_clusters(failing: Vec<(Cause, &str, String)>) -> Vec<ClusterPro
     }
     let group = |((cause, _), clusters)| ClusterProblemGroup::of(Some(cause), clusters);
     let mut groups: Vec<ClusterProblemGroup> = merged.into_iter().filter_map(group).collect();
-    groups.stable_sort_by(|a, b| {
+    groups.sort_by(|a, b| {
         let by_name = || text::natural_order(&a.names[0], &b.names[0]);
         b.size.cmp(&a.size).then_with(by_name)
     });
@@ -170,7 +169,7 @@ fn unreachable_group(clusters: &[(&str, Timestamp)]) -> Option<ClusterProblemGro
 
 impl ClusterProblemGroup {
     fn of(cause: Option<Cause>, mut clusters: Vec<(&str, String)>) -> Option<Self> {
-        clusters.stable_sort_by(|a, b| text::natural_order(a.0, b.0));
+        clusters.sort_by(|a, b| text::natural_order(a.0, b.0));
         let (_, first) = clusters.first()?;
         let named = clusters.iter().take(SHOWN);
         Some(Self {

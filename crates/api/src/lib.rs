@@ -37,7 +37,6 @@ pub mod binding;
 pub mod cause;
 mod cel;
 pub mod class;
-pub mod collections;
 pub mod conditions;
 pub mod crd;
 pub mod decisions;

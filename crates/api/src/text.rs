@@ -3,8 +3,6 @@
 use std::cmp::Ordering;
 use std::fmt::Display;
 
-use crate::collections::StableSort;
-
 mod dumps;
 
 pub use self::dumps::drop_dumps;
@@ -124,7 +122,7 @@ pub fn some_of(names: impl IntoIterator<Item = impl ToString>, most: usize) -> S
             names.select_nth_unstable_by(most, |a, b| natural_order(a, b));
             names.truncate(most);
         }
-        names.stable_sort_by(|a, b| natural_order(a, b));
+        names.sort_by(|a, b| natural_order(a, b));
         let named = names.join(", ");
         match more {
             0 => named,

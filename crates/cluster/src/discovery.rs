@@ -18,7 +18,6 @@ use kube::core::discovery::v2::ACCEPT_AGGREGATED_DISCOVERY_V2;
 use kube::core::{ApiResource, GroupVersion, GroupVersionKind};
 use parking_lot::RwLock;
 use tokio::sync::Mutex;
-use windlass_api::collections::StableSort;
 
 use crate::clock::{self, Instant};
 use crate::error::ApiError;
@@ -97,7 +96,7 @@ impl DiscoveredKinds {
     fn all(&self) -> AllKinds {
         let known = self.known.values().filter(|kind| kind.preferred);
         let mut preferred: Vec<KnownKind> = known.cloned().collect();
-        preferred.stable_sort_by(|a, b| {
+        preferred.sort_by(|a, b| {
             (&a.resource.group, &a.resource.kind).cmp(&(&b.resource.group, &b.resource.kind))
         });
         AllKinds {

@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, HashMap, HashSet};
 
 use serde_json::{Value, json};
-use windlass_api::collections::CollectMap;
 use windlass_cluster::discovery::KnownKind;
 use windlass_member::manifest::{Manifest, ManifestId};
 use windlass_status::Digest;
@@ -346,7 +345,7 @@ fn check_duplicates_and_order(all: &[Dependent]) -> Result<(), Error> {
         .iter()
         .filter(|one| is_namespace(one.id()))
         .map(|one| (one.id().name.as_str(), one))
-        .collect_map();
+        .collect();
     for one in all {
         let namespace = one.id().namespace.as_deref();
         let home = namespace.and_then(|name| namespaces.get(name).copied());

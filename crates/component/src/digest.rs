@@ -8,7 +8,6 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Map, Value, json};
-use windlass_api::collections::CollectMap;
 use windlass_status::Digest;
 
 use crate::policy::ReconcilePolicy;
@@ -54,7 +53,7 @@ pub fn of_component(inputs: &Inputs<'_>) -> Digest {
         .into_iter()
         .flatten()
         .filter(|(key, _)| !is_left_out(key))
-        .collect_map();
+        .collect();
     let mut all = Map::new();
     let annotations = Some(annotations).filter(|annotations| !annotations.is_empty());
     all.insert("annotations".to_owned(), json!(annotations));

@@ -6,7 +6,6 @@ use k8s_openapi::api::core::v1::Secret;
 use kube::config::Kubeconfig;
 use kube::{Api, Client, ResourceExt};
 use prometheus::Registry;
-use windlass_api::collections::StableSort;
 use windlass_api::gitops::LASTING_FLAG;
 use windlass_api::member::MemberCluster;
 use windlass_api::registry::keys;
@@ -67,7 +66,7 @@ impl Members {
 
     /// Like [`Self::of`], for a caller that has already listed the member clusters.
     pub fn new(hub: &Client, mut clusters: Vec<Arc<MemberCluster>>) -> Result<Self, Failure> {
-        clusters.stable_sort_by_key(|cluster| text::natural(&cluster.name_any()));
+        clusters.sort_by_cached_key(|cluster| text::natural(&cluster.name_any()));
         Ok(Self {
             hub: hub.clone(),
             clusters,

@@ -87,10 +87,7 @@ pub async fn owned_by<K: Scoped>(
     list(&api, Some(&placement_selector(&placement.name))).await
 }
 
-pub async fn bindings(
-    client: &Client,
-    placement: &ObjectKey,
-) -> Result<Vec<Binding>, Failure> {
+pub async fn bindings(client: &Client, placement: &ObjectKey) -> Result<Vec<Binding>, Failure> {
     let found = owned_by(client, placement).await;
     found.context("reading the bindings")
 }

@@ -13,7 +13,6 @@ use kube::api::PartialObjectMeta;
 use kube::core::ApiResource;
 use kube::{Api, Resource, ResourceExt};
 use windlass_api::binding::BindingState;
-use windlass_api::collections::StableSort;
 use windlass_api::decisions::RollbackRequest;
 use windlass_api::names::master_snapshot_index;
 use windlass_api::registry::keys;
@@ -193,7 +192,7 @@ pub async fn list_runs(hub: &Writer, key: &ObjectKey) -> Result<Vec<UpdateRun>, 
     let runs = objects::list(&api, None).await;
     let mut runs = runs.context("reading the update runs")?;
     runs.retain(|run| run.spec.placement_name == key.name);
-    runs.stable_sort_by_key(|run| (run.creation_timestamp(), run.metadata.name.clone()));
+    runs.sort_by_cached_key(|run| (run.creation_timestamp(), run.metadata.name.clone()));
     Ok(runs)
 }
 

@@ -9,7 +9,6 @@ use kube::core::ObjectMeta;
 use parking_lot::Mutex;
 use serde_json::Value;
 use windlass_api::ObjectKey;
-use windlass_api::collections::StableSort;
 use windlass_api::raw::stored_size;
 use windlass_api::scoped::{Snapshot, SnapshotMeta};
 use windlass_cluster::{ApiError, Writer};
@@ -193,7 +192,7 @@ impl Contents {
         // Sort the objects, because the parts of a snapshot don't keep the order of the selection.
         opened
             .selected
-            .stable_sort_by_key(|object| order::key(&id_of(object)));
+            .sort_by_cached_key(|object| order::key(&id_of(object)));
         let content = Arc::new(opened.into_content(placement, index, group, hashes));
         // The next reader looks for missing values again.
         if is_whole {

@@ -13,7 +13,6 @@ use kube::Api;
 use kube::Resource;
 use kube::runtime::watcher;
 use windlass_api::ObjectKey;
-use windlass_api::collections::StableSort;
 use windlass_api::log::{LogEntry, PlacementLogSpec};
 use windlass_api::scoped::{Placement, PlacementLog, Scope};
 use windlass_cluster::worker::{Next, work};
@@ -195,7 +194,7 @@ impl LogActor {
         let snapshots = self.world.snapshots.under(BY_PLACEMENT, key);
         let placed = snapshots.iter().filter_map(|it| placement::of_snapshot(it));
         let mut facts = Vec::from_iter(placed);
-        facts.stable_sort_by_key(|it| it.entry.index);
+        facts.sort_by_key(|it| it.entry.index);
         facts.extend(self.facts_of_runs(&placement, log, seen));
         let rollback = placement.rollback();
         facts.extend(placement::facts(

@@ -59,7 +59,6 @@ use parking_lot::Mutex;
 use tokio::task::JoinHandle;
 use windlass_api::ObjectKey;
 use windlass_api::addon::RenderedEnvelope;
-use windlass_api::collections::StableSort;
 use windlass_api::placement::{ResourceIdentifier, ResourceSelectorTerm};
 use windlass_api::registry::keys;
 use windlass_cluster::{ApiError, Change, Discovery, clock};
@@ -316,7 +315,7 @@ impl Resources {
         reconcile
             .omit_tool_objects(&mut manifests, &mut former)
             .await?;
-        manifests.stable_sort_by_key(|manifest| order::key(&manifest.id));
+        manifests.sort_by_cached_key(|manifest| order::key(&manifest.id));
         let again = reconcile.needs_polling().then_some(BLIND);
         let (idle, left_out) = reconcile.into_notes_and_omissions();
         let selection = Selection {

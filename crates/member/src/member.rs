@@ -5,7 +5,6 @@ use std::sync::{Arc, OnceLock};
 
 use kube::Client;
 use windlass_api::ObjectKey;
-use windlass_api::collections::CollectMap;
 use windlass_api::member::LeftData;
 use windlass_cluster::{ApiError, Gate};
 use windlass_objects::cause::{Diagnoses, Diagnosis};
@@ -235,7 +234,7 @@ impl Member {
         let running = all
             .iter()
             .filter_map(|it| whose(it).zip(running_placement_uid(it)));
-        Some(running.collect_map())
+        Some(running.collect())
     }
 
     /// Whether the first list of the cluster's AppliedWorks is still to come.

@@ -12,7 +12,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde_json::{Map, Value, json};
-use windlass_api::collections::CollectMap;
 use windlass_api::registry::keys::{CONFIG_CHECKSUM, RESTART_ON_CONFIG_CHANGE};
 use windlass_migrate::placed_object::RESTART_MARK;
 use windlass_status::digest::Digest;
@@ -197,7 +196,7 @@ impl<'a> ConfigIndex<'a> {
     /// Of two manifests for one object, the first counts.
     pub fn of(manifests: impl DoubleEndedIterator<Item = &'a Arc<Manifest>>) -> Self {
         let configs = manifests.rev().filter(|it| is_config(&it.id));
-        Self(configs.map(|it| (&it.id, &it.object)).collect_map())
+        Self(configs.map(|it| (&it.id, &it.object)).collect())
     }
 
     #[must_use]
@@ -216,10 +215,7 @@ impl<'a> ConfigIndex<'a> {
             Some(config) => Some((used.id.to_string(), used.values(config))),
             None => used.is_optional.then(|| (used.id.to_string(), Map::new())),
         };
-        let mut all: BTreeMap<_, _> = uses(workload)
-            .into_iter()
-            .filter_map(values_of)
-            .collect_map();
+        let mut all: BTreeMap<_, _> = uses(workload).into_iter().filter_map(values_of).collect();
         if all.is_empty() || is_turned_off(&workload.object) {
             return None;
         }

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, HashMap};
 use std::sync::Arc;
 
 use serde_json::Value;
-use windlass_api::collections::StableSort;
 use windlass_api::names::{is_hub_namespace, is_reserved_namespace};
 use windlass_api::placement::{EnvelopeIdentifier, EnvelopeType};
 use windlass_api::registry::keys;
@@ -167,7 +166,7 @@ fn unpack(
         return;
     };
     let mut entries: Vec<_> = data.into_iter().collect();
-    entries.stable_sort_by(|a, b| a.0.cmp(&b.0));
+    entries.sort_by(|a, b| a.0.cmp(&b.0));
     reverse_duplicate_entries(&mut entries);
     for (name, mut manifest) in entries {
         hooks::resolve_generate_name(&mut manifest);

@@ -5,7 +5,6 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use kube_core::DynamicObject;
 use windlass_api::binding::Progress;
-use windlass_api::collections::StableSort;
 use windlass_api::conditions::{ManifestReason, Stage, Status};
 use windlass_api::placement::{EnvelopeIdentifier, FailedResourcePlacement, ResourceIdentifier};
 use windlass_api::registry::reasons::SCALED_TO_ZERO;
@@ -84,7 +83,7 @@ pub struct Failure<'a> {
 #[must_use]
 pub fn summary<'a>(manifests: &'a [ManifestOutcome], leftovers: &[String]) -> Summary<'a> {
     let mut failed: Vec<Failure<'_>> = manifests.iter().filter_map(manifest_failure).collect();
-    failed.stable_sort_by(|a, b| a.id.cmp(b.id));
+    failed.sort_by(|a, b| a.id.cmp(b.id));
     let not_applied: Vec<&Failure<'_>> = failed
         .iter()
         .filter(|failure| failure.stage == Stage::Applied)

@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use serde_json::Value;
 use windlass_api::ObjectKey;
-use windlass_api::collections::StableSort;
 use windlass_api::placement::ResourceIdentifier;
 use windlass_api::registry::keys;
 use windlass_api::scoped::Snapshot;
@@ -50,7 +49,7 @@ impl Content {
 #[must_use]
 pub fn hashes_of(objects: &[Value]) -> ResourceHashes {
     let mut sorted: Vec<&Value> = objects.iter().collect();
-    sorted.stable_sort_by_key(|object| order::key(&id_of(&identifier_in(object))));
+    sorted.sort_by_cached_key(|object| order::key(&id_of(&identifier_in(object))));
     ResourceHashes::of(sorted.iter().copied())
 }
 

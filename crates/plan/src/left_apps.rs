@@ -11,7 +11,6 @@ use jiff::Timestamp;
 use kube_core::ResourceExt;
 use serde_json::json;
 use windlass_api::binding::BindingState;
-use windlass_api::collections::StableSort;
 use windlass_api::gitops::{GitOpsTool, SyncUnit};
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::PlacementType;
@@ -66,7 +65,7 @@ impl AppIdentity {
                 .map(|it| (it.clone(), second)),
         );
         let mut entries = Vec::from_iter(record.clone());
-        entries.stable_sort_by_key(|(_, second)| std::cmp::Reverse(*second));
+        entries.sort_by_cached_key(|(_, second)| std::cmp::Reverse(*second));
         for (hash, _) in entries.iter().skip(MAX_OF_CLUSTER) {
             record.remove(hash);
         }

@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use serde_json::Value;
 use windlass_api::ObjectKey;
-use windlass_api::collections::StableSort;
 use windlass_api::conditions::ManifestReason;
 use windlass_api::placement::ResourceIdentifier;
 use windlass_migrate::snapshot::{Edition, ResourceHashes};
@@ -314,7 +313,7 @@ fn named_overrides<'a>(
     let of_hub = versions.iter().flatten();
     let mut all = Vec::from_iter(own.iter().map(|it| (it.key(), it.as_override())));
     all.extend(of_hub.map(|it| (it.parent(), it.as_override())));
-    all.stable_sort_by(|a, b| a.0.cmp(&b.0));
+    all.sort_by(|a, b| a.0.cmp(&b.0));
     all.dedup_by(|a, b| a.0 == b.0);
     all
 }

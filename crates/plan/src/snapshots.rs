@@ -9,7 +9,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use kube_core::ResourceExt;
-use windlass_api::collections::CollectMap;
 use windlass_api::labels;
 use windlass_api::registry::keys;
 use windlass_api::scoped::{PolicySnapshot, Snapshot, SnapshotMeta};
@@ -161,7 +160,7 @@ impl Groups {
             .filter(|(_, group)| group.is_complete());
         complete
             .map(|(index, group)| (*index, group.hash().unwrap_or_default().to_owned()))
-            .collect_map()
+            .collect()
     }
 
     /// The groups, by index.

@@ -22,7 +22,6 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 use std::sync::Arc;
 
 use serde_json::Value;
-use windlass_api::collections::StableSort;
 use windlass_api::division::DEFAULT_PATH;
 use windlass_api::placement::IgnoredDifferences;
 use windlass_api::registry::keys::{DIVIDE_REPLICAS, IGNORE_FIELDS};
@@ -164,7 +163,7 @@ impl Workloads {
                 all.record_undivided(&id, DivisionBlocker::Undivided(why.to_owned()));
             }
         }
-        all.divided.stable_sort_by(|a, b| a.key.cmp(&b.key));
+        all.divided.sort_by(|a, b| a.key.cmp(&b.key));
         all
     }
 

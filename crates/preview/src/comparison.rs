@@ -6,7 +6,6 @@ use std::sync::Arc;
 use futures::{FutureExt, Stream, StreamExt, stream};
 use kube::{Client, ResourceExt};
 use windlass_api::binding::BindingStatus;
-use windlass_api::collections::StableSort;
 use windlass_api::placement::PatchDetail;
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, names, text};
@@ -88,7 +87,7 @@ impl<'a> Comparison<'a> {
     /// Compares each cluster with its desired state. The results are in the order of the cluster names.
     pub fn all(&self, targets: BTreeMap<String, Target>) -> impl Stream<Item = Compared> {
         let mut targets: Vec<_> = targets.into_iter().collect();
-        targets.stable_sort_by_key(|(cluster, _)| text::natural(cluster));
+        targets.sort_by_cached_key(|(cluster, _)| text::natural(cluster));
         // Boxed, because the compiler can't prove that a stream of borrowing futures can move between threads.
         let each = targets
             .into_iter()

@@ -36,7 +36,6 @@ use serde_json::Value;
 use windlass_aggregator::{Scheduling, StatusForm};
 use windlass_api::binding::BindingStatus;
 use windlass_api::class::{class_of, dependencies_of};
-use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::placement::ResourceIdentifier;
 use windlass_api::scoped::Binding;
 use windlass_api::snapshot::ClusterDecision;
@@ -345,11 +344,11 @@ pub fn targets(live: &HubState) -> Result<BTreeMap<String, Target>, &SelectError
     });
     let current: BTreeMap<_, _> = current
         .map(|binding| (&binding.spec.target_cluster, binding))
-        .collect_map();
+        .collect();
     let records = division::current_replica_counts(&observed.bindings);
     let bindings: BTreeMap<_, _> = selected(&observed.bindings)
         .map(|binding| (&binding.spec.target_cluster, &**binding))
-        .collect_map();
+        .collect();
     let checksums = ChecksumForecast::new(observed, &goal.latest);
     let all = variants::render_per_cluster(live, &goal.schedule, &content, &records).map(
         |(cluster, mut manifests)| {
@@ -362,7 +361,7 @@ pub fn targets(live: &HubState) -> Result<BTreeMap<String, Target>, &SelectError
             (cluster.clone(), Target { manifests, status })
         },
     );
-    Ok(all.collect_map())
+    Ok(all.collect())
 }
 
 fn fill_preview(
@@ -459,7 +458,7 @@ fn refusals_by_cluster(variants: &[Variant]) -> Broken {
             clusters.map(move |cluster| (cluster, refusal.clone()))
         })
     });
-    broken.collect_map()
+    broken.collect()
 }
 
 /// Why no cluster can apply one of the selected objects.
@@ -553,7 +552,7 @@ fn cluster_previews(schedule: &Schedule, bindings: &[Arc<Binding>]) -> Vec<Clust
         });
     }
     let mut all: Vec<Cluster> = known.into_values().collect();
-    all.stable_sort_by_key(|cluster| (cluster.fate, text::natural(&cluster.name)));
+    all.sort_by_cached_key(|cluster| (cluster.fate, text::natural(&cluster.name)));
     all
 }
 

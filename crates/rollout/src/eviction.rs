@@ -8,7 +8,6 @@ use std::fmt;
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use windlass_api::binding::BindingState;
-use windlass_api::collections::StableSort;
 use windlass_api::conditions::{EvictionCondition, EvictionReason, Status};
 use windlass_api::eviction::{ClusterResourcePlacementEviction, DisruptionBudgetSpec};
 use windlass_api::placement::{PlacementPolicy, PlacementType};
@@ -216,7 +215,7 @@ pub fn plan_evictions(view: &EvictionView<'_>, now: Timestamp) -> EvictionPlan {
     let age = |e: &ClusterResourcePlacementEviction| {
         e.metadata.creation_timestamp.as_ref().map(|time| time.0)
     };
-    open.stable_sort_by(|a, b| (age(a), &a.metadata.name).cmp(&(age(b), &b.metadata.name)));
+    open.sort_by(|a, b| (age(a), &a.metadata.name).cmp(&(age(b), &b.metadata.name)));
     let mut ledger = EvictionPlanner {
         view,
         now,

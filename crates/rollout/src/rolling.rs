@@ -4,7 +4,6 @@ use std::collections::BTreeSet;
 
 use jiff::Timestamp;
 use windlass_api::binding::BindingState;
-use windlass_api::collections::StableSort;
 
 use crate::ledger::RollingUpdateBudget;
 use crate::view::{Readiness, RollingView, RolloutBinding};
@@ -74,7 +73,7 @@ pub struct RollingPlan {
 #[must_use]
 pub fn plan_rolling(view: &RollingView<'_>, now: Timestamp) -> RollingPlan {
     let mut bindings: Vec<_> = view.bindings.iter().filter(|b| !b.deleting).collect();
-    bindings.stable_sort_by_key(|b| b.name);
+    bindings.sort_by_key(|b| b.name);
     let mut ledger = RollingUpdateBudget::new(view, now);
     let mut plan = RollingPlan::default();
 
@@ -232,7 +231,7 @@ fn bind_scheduled<'a>(
         .filter(|b| b.state == BindingState::Scheduled && !b.waits)
         .collect();
     // The sort is stable, so bindings stay sorted by name within each class.
-    candidates.stable_sort_by_key(|b| b.readiness == Readiness::Unreachable);
+    candidates.sort_by_key(|b| b.readiness == Readiness::Unreachable);
     for binding in candidates {
         if !ledger.has_deleting_binding(binding.cluster)
             && ledger.try_use_surge_budget(binding.cluster)

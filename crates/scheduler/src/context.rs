@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
 use windlass_api::binding::BindingState;
-use windlass_api::collections::StableSort;
 use windlass_api::placement::{PlacementPolicy, Toleration};
 
 use crate::affinity::RequiredAffinity;
@@ -41,7 +40,7 @@ pub(crate) enum FilterResult {
 impl<'a> SchedulingContext<'a> {
     pub(crate) fn new(view: &SchedulingView<'a>, now: Timestamp) -> Self {
         let mut clusters: Vec<_> = view.clusters.iter().collect();
-        clusters.stable_sort_by_key(|c| c.name);
+        clusters.sort_by_key(|c| c.name);
         clusters.dedup_by_key(|c| c.name);
         let mut context = SchedulingContext {
             policy: view.policy,

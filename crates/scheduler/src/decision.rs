@@ -1,7 +1,6 @@
 //! The scheduling decision, and the part of it that is stored in objects.
 
 use jiff::Timestamp;
-use windlass_api::collections::StableSort;
 use windlass_api::snapshot::ClusterDecision;
 
 use crate::reason;
@@ -57,7 +56,7 @@ impl Schedule {
         unselected: Vec<Unselected>,
         fulfilment: PolicyFulfilment,
     ) -> Self {
-        selected.stable_sort_by(|a, b| a.cluster_name.cmp(&b.cluster_name));
+        selected.sort_by(|a, b| a.cluster_name.cmp(&b.cluster_name));
         Schedule {
             selected,
             unselected,

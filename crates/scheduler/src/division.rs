@@ -15,7 +15,6 @@ use std::cmp::{Ordering, Reverse};
 use std::collections::BTreeMap;
 
 use windlass_api::class::{ReplicaRule, Replicas};
-use windlass_api::collections::StableSort;
 
 use crate::selector::{Selector, SelectorError};
 
@@ -200,7 +199,7 @@ fn distribute_replicas(
     let rises =
         |claim: &&mut &mut ReplicaAllocation<'_>| rest > 0 && level(claim, step + 1) > claim.count;
     let mut next: Vec<_> = claims.iter_mut().filter(rises).collect();
-    next.stable_sort_by(|a, b| order(a, b));
+    next.sort_by(|a, b| order(a, b));
     for claim in next {
         let given = rest.min(1);
         claim.count += given;

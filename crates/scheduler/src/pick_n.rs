@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::{SignedDuration, Timestamp};
 use windlass_api::binding::BindingState;
-use windlass_api::collections::StableSort;
 
 use crate::affinity::PreferredAffinity;
 use crate::context::{FilterResult, SchedulingContext};
@@ -95,7 +94,7 @@ fn drop_excess_bindings<'a>(
         let score = b.score.map(|_| (spread, score.affinity_score));
         (b.state == BindingState::Bound, score, b.cluster)
     };
-    present.stable_sort_by_key(|b| order(b));
+    present.sort_by_cached_key(|b| order(b));
     let excess = present.len().saturating_sub(wanted);
     if excess == 0 || !hard {
         present.drain(..excess);
@@ -235,7 +234,7 @@ fn unpicked_decisions(
             }
         }
     }
-    filtered.stable_sort_by(|a, b| a.cluster_name.cmp(&b.cluster_name));
+    filtered.sort_by(|a, b| a.cluster_name.cmp(&b.cluster_name));
     runners_up.sort_unstable();
     let decisions = runners_up
         .into_iter()

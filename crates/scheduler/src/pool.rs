@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
-use windlass_api::collections::StableSort;
 
 use crate::spread::{TopologyDomains, TopologySpread};
 use crate::unselected::Obstacle;
@@ -189,7 +188,7 @@ fn constraints_keyed_by_count(sizes: &[usize], candidates: usize) -> Vec<bool> {
     const FEWEST: usize = 16;
     let limit = candidates.isqrt().max(FEWEST);
     let mut order: Vec<usize> = (0..sizes.len()).collect();
-    order.stable_sort_by_key(|constraint| sizes.get(*constraint));
+    order.sort_by_cached_key(|constraint| sizes.get(*constraint));
     let mut buckets = 1_usize;
     let mut many = vec![false; sizes.len()];
     for constraint in order {

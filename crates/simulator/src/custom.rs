@@ -7,7 +7,6 @@ use kube_cel::{Validator, compile_schema};
 use parking_lot::Mutex;
 use regex::{Captures, Regex};
 use serde_json::Value;
-use windlass_api::collections::{CollectMap, StableSort};
 
 use crate::builtin;
 use crate::kinds::{CrdVersionSettings, JsonObjectExt, Kind, ServedVersion, Subresource, text};
@@ -78,7 +77,7 @@ fn with_supported_cel(schema: &Value) -> Value {
                 };
                 (key.clone(), value)
             });
-            Value::Object(fields.collect_map())
+            Value::Object(fields.collect())
         }
         Value::Array(items) => items.iter().map(with_supported_cel).collect(),
         other => other.clone(),
@@ -140,7 +139,7 @@ pub(crate) fn kind_of(definition: &Value) -> Option<Kind> {
     let served = all().filter(|version| version["served"] == true);
     let mut versions: Vec<ServedVersion> =
         served.map(|of| parse_version(of, &word("kind"))).collect();
-    versions.stable_sort_by_key(|version| std::cmp::Reverse(version_priority(&version.name)));
+    versions.sort_by_cached_key(|version| std::cmp::Reverse(version_priority(&version.name)));
     Some(Kind {
         group: text(spec, "/group").to_owned(),
         plural: word("plural"),

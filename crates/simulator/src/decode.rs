@@ -2,7 +2,6 @@
 //! as empty lists and zeros.
 
 use serde_json::{Map as Object, Value};
-use windlass_api::collections::CollectMap;
 use windlass_api::quantity::nanos;
 use windlass_member::manifest::ManifestId;
 use windlass_member::schema::Schema;
@@ -72,7 +71,7 @@ pub(crate) fn zero_value(type_: &Type) -> Value {
         };
         Some((name.clone(), value))
     });
-    Value::Object(fields.collect_map())
+    Value::Object(fields.collect())
 }
 
 impl BuiltinDecoder<'_> {
@@ -98,7 +97,7 @@ impl BuiltinDecoder<'_> {
                         read.or_else(|| value.is_string().then(|| value.clone()))?,
                     ))
                 });
-                let read: Object<String, Value> = read.collect_map();
+                let read: Object<String, Value> = read.collect();
                 (!read.is_empty()).then_some(Value::Object(read))
             }
             (Type::Map(map), Value::Object(object)) => Some(self.decode_fields(map, object, path)),

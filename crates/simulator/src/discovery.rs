@@ -5,7 +5,6 @@ use std::sync::{Arc, LazyLock};
 
 use kube::core::GroupVersion;
 use serde_json::{Map, Value, json};
-use windlass_api::collections::CollectMap;
 
 use crate::builtin;
 use crate::call::ResponseFormat;
@@ -313,7 +312,7 @@ fn schemas() -> Map<String, Value> {
         let types = builtin::types().iter().enumerate();
         types
             .map(|(place, type_)| (builtin::type_name_at(place).to_owned(), schema(type_)))
-            .collect_map()
+            .collect()
     });
     ALL.clone()
 }
@@ -337,7 +336,7 @@ fn schema(type_: &Type) -> Value {
                     .fields
                     .iter()
                     .map(|(name, of)| (name.clone(), field_schema(of)))
-                    .collect_map::<Map<_, _>>()
+                    .collect::<Map<_, _>>()
                     .into();
                 let required: Vec<&String> = map
                     .fields

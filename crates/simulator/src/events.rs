@@ -2,7 +2,6 @@
 //! different field names.
 
 use serde_json::{Map, Value, json};
-use windlass_api::collections::CollectMap;
 
 pub(crate) const GROUP: &str = "events.k8s.io";
 
@@ -46,7 +45,7 @@ fn rename_fields(
             .map(|(_, to)| to.to_owned());
         (other.unwrap_or(name), value)
     });
-    Value::Object(renamed.collect_map::<Map<String, Value>>())
+    Value::Object(renamed.collect::<Map<String, Value>>())
 }
 
 #[cfg(test)]

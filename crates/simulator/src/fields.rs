@@ -4,7 +4,6 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Map, Value};
-use windlass_api::collections::CollectMap;
 
 /// A set of field paths, stored as a tree.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -82,7 +81,7 @@ impl ManagedFieldSet {
             member: map.is_empty() || map.contains_key("."),
             below: below
                 .map(|(element, below)| (element.clone(), Self::from_json(below)))
-                .collect_map(),
+                .collect(),
         }
     }
 

@@ -2,7 +2,6 @@
 
 use jiff::Timestamp;
 use serde_json::{Map, Value, json};
-use windlass_api::collections::StableSort;
 
 use crate::fields::ManagedFieldSet;
 use crate::kinds::{JsonObjectExt, text};
@@ -133,7 +132,7 @@ fn without_managed_fields(object: &Value) -> Value {
 
 fn set_managed_fields(object: &mut Value, mut managers: Vec<ManagerEntry>) {
     managers.retain(|manager| !manager.fields.is_empty());
-    managers.stable_sort_by(|a, b| {
+    managers.sort_by(|a, b| {
         let key = |m: &ManagerEntry| {
             (
                 m.operation,
@@ -249,9 +248,7 @@ pub(crate) fn record_update(
 
 /// Merges the oldest Update entries until at most [`MAX_UPDATERS`] remain.
 fn cap_update_entries(mut managers: Vec<ManagerEntry>) -> Vec<ManagerEntry> {
-    managers.stable_sort_by(|a, b| {
-        (a.operation, &a.time, &a.name).cmp(&(b.operation, &b.time, &b.name))
-    });
+    managers.sort_by(|a, b| (a.operation, &a.time, &a.name).cmp(&(b.operation, &b.time, &b.name)));
     let first = managers
         .iter()
         .position(|manager| manager.operation == Operation::Update);

@@ -2,8 +2,6 @@
 
 use std::sync::{Arc, OnceLock};
 
-use windlass_api::collections::StableSort;
-
 use crate::builtin;
 use crate::kinds::Kind;
 
@@ -47,7 +45,7 @@ impl KindRegistry {
         self.undefine(&kind.group, &kind.plural);
         self.custom.push(Arc::new(kind));
         self.custom
-            .stable_sort_by(|a, b| (&a.group, &a.plural).cmp(&(&b.group, &b.plural)));
+            .sort_by(|a, b| (&a.group, &a.plural).cmp(&(&b.group, &b.plural)));
     }
 
     pub(crate) fn undefine(&mut self, group: &str, plural: &str) {

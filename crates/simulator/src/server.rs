@@ -13,7 +13,6 @@ use http_body::Frame;
 use parking_lot::Mutex;
 use serde_json::{Value, json};
 use tower::BoxError;
-use windlass_api::collections::CollectMap;
 use windlass_cluster::clock;
 use windlass_cluster::signal::Flag;
 
@@ -268,7 +267,7 @@ impl Server {
             .labels
             .iter()
             .map(|(key, value)| ((*key).to_owned(), json!(value)))
-            .collect_map();
+            .collect();
         let ready = json!({ "type": "Ready", "status": "True", "reason": "KubeletReady" });
         let status =
             json!({ "status": { "capacity": room, "allocatable": room, "conditions": [ready] } });

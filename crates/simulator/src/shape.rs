@@ -3,7 +3,6 @@
 use std::sync::LazyLock;
 
 use serde_json::Value;
-use windlass_api::collections::CollectMap;
 
 use crate::builtin;
 use crate::types::{ListItemIdentity, ListSchema, MapSchema, Type};
@@ -69,7 +68,7 @@ impl ListSchema {
                     let value = item.get(key).or_else(|| default(key))?;
                     Some((key.clone(), value.clone()))
                 });
-                let known: serde_json::Map<String, Value> = known.collect_map();
+                let known: serde_json::Map<String, Value> = known.collect();
                 (!known.is_empty()).then(|| format!("k:{}", Value::Object(known)))
             }
         }

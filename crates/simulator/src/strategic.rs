@@ -1,7 +1,6 @@
 //! Strategic merge patches. They work like JSON merge patches, but merge the items of lists that have a merge key.
 
 use serde_json::{Map as Object, Value};
-use windlass_api::collections::CollectMap;
 
 use crate::kinds::text;
 use crate::types::Type;
@@ -16,7 +15,7 @@ pub(crate) fn merge(type_: &Type, value: &mut Value, patch: &Value) {
         let rest = fields.iter().filter(|(key, _)| *key != "$patch");
         *value = Value::Object(
             rest.map(|(key, value)| (key.clone(), value.clone()))
-                .collect_map(),
+                .collect(),
         );
         return;
     }

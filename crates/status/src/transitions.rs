@@ -29,7 +29,6 @@
 use std::collections::{BTreeMap, HashMap};
 
 use windlass_api::class::{GateCondition, GateReason};
-use windlass_api::collections::StableSort;
 use windlass_api::conditions::{
     BindingReason, ManifestReason, Reason, Stage, Status, placement_deleting, placement_scheduled,
 };
@@ -365,7 +364,7 @@ fn cluster_failure_events(old: &PlacementStatus, new: &PlacementStatus) -> Vec<T
     let mut events = Vec::new();
     for (stage, clusters) in failures {
         let mut named: Vec<_> = clusters.iter().collect();
-        named.stable_sort_by_key(|(cluster, _)| text::natural(cluster));
+        named.sort_by_cached_key(|(cluster, _)| text::natural(cluster));
         for (cluster, (entry, condition)) in named.into_iter().take(NAMED) {
             let index = entry.observed_resource_index.as_deref().unwrap_or_default();
             events.push(Transition {

@@ -16,7 +16,6 @@ use jiff::Timestamp;
 use serde::Serialize;
 use windlass_api::ObjectKey;
 use windlass_api::addon::Addon;
-use windlass_api::collections::StableSort;
 use windlass_api::eviction::ClusterResourcePlacementEviction as Eviction;
 use windlass_api::member::MemberCluster;
 use windlass_api::names::ADDON_PLACEMENT_PREFIX;
@@ -193,6 +192,6 @@ fn listed_clusters(
     let mut all = Vec::from_iter(all.map(|it| ClusterSummary::of(it, objects, now)));
     all.retain(|it| it.unhealthy || !query.only_unhealthy);
     all.retain(|it| is_about_all || affected.contains(&it.cluster));
-    all.stable_sort_by_key(|it| (!it.unhealthy, !it.is_held(), natural(&it.cluster)));
+    all.sort_by_cached_key(|it| (!it.unhealthy, !it.is_held(), natural(&it.cluster)));
     all
 }

@@ -3,7 +3,6 @@
 
 use std::collections::BTreeMap;
 
-use windlass_api::collections::StableSort;
 use windlass_api::text;
 
 use crate::table::table;
@@ -60,14 +59,14 @@ pub fn limit<N: Ord + Clone>(
     for (news, mut own) in kinds {
         if own.len() > most {
             let last = own.last().map_or(0, |(at, _)| *at);
-            own.stable_sort_by_key(|(_, it)| std::cmp::Reverse(it.clusters.len()));
+            own.sort_by_cached_key(|(_, it)| std::cmp::Reverse(it.clusters.len()));
             let rest = own.split_off(most.saturating_sub(1));
             let clusters = rest.into_iter().flat_map(|(_, it)| it.clusters).collect();
             own.push((last, Group { news, clusters }));
         }
         kept.extend(own);
     }
-    kept.stable_sort_by_key(|(at, _)| *at);
+    kept.sort_by_key(|(at, _)| *at);
     kept.into_iter().map(|(_, group)| group).collect()
 }
 

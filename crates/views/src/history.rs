@@ -7,7 +7,6 @@ use jiff::Timestamp;
 use kube_core::ResourceExt;
 use serde::Serialize;
 use serde_json::Value;
-use windlass_api::collections::StableSort;
 use windlass_api::conditions::RunCondition;
 use windlass_api::gitops::remove_tracking_marks;
 use windlass_api::scoped::{Binding, Placement, Snapshot, UpdateRun};
@@ -234,8 +233,7 @@ impl HistoryVersion {
             .filter(reports_it)
             .map(|it| it.spec.target_cluster.clone())
             .collect();
-        self.clusters
-            .stable_sort_by(|a, b| text::natural_order(a, b));
+        self.clusters.sort_by(|a, b| text::natural_order(a, b));
         let own = runs
             .iter()
             .map(|run| (run, view::of(run)))

@@ -6,7 +6,6 @@ use std::iter::once;
 use jiff::Timestamp;
 use serde::Serialize;
 use windlass_aggregator::reachable::mark_of;
-use windlass_api::collections::StableSort;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::version::VersionName;
 use windlass_api::{ObjectKey, Time, text};
@@ -139,8 +138,8 @@ impl ImageSearch {
 
     /// Sorts the results by placement and cluster.
     pub fn sort(&mut self) {
-        self.matches.stable_sort_by_key(|it| it.place.sort_key());
-        self.unknown.stable_sort_by_key(AppOnCluster::sort_key);
+        self.matches.sort_by_key(|it| it.place.sort_key());
+        self.unknown.sort_by_cached_key(AppOnCluster::sort_key);
     }
 
     /// The placements that run the image.
@@ -157,7 +156,7 @@ impl ImageSearch {
                 == (b.place.key(), &b.image, b.index, b.state, b.unreachable)
         };
         let mut sorted = Vec::from_iter(&self.matches);
-        sorted.stable_sort_by_key(|it| {
+        sorted.sort_by_cached_key(|it| {
             (
                 by_key(&it.place.key()),
                 it.image.clone(),

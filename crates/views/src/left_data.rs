@@ -1,6 +1,5 @@
 //! The data that apps have left on clusters. It makes nothing unhealthy, but volumes cost money, so every view has it.
 
-use windlass_api::collections::StableSort;
 use windlass_api::conditions::placement_data_retained;
 use windlass_api::member::{LeftData, MemberCluster};
 use windlass_api::scoped::{Placement, Scope};
@@ -27,7 +26,7 @@ pub fn reported<'a>(clusters: impl IntoIterator<Item = &'a MemberCluster>) -> Ve
         let left = LeftData::on(cluster).iter();
         all.extend(left.map(|data| LeftOnCluster::new(cluster, data.clone())));
     }
-    all.stable_sort_by_key(|it| (it.data.placement.clone(), text::natural(&it.cluster)));
+    all.sort_by_cached_key(|it| (it.data.placement.clone(), text::natural(&it.cluster)));
     all
 }
 

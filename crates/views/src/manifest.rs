@@ -1,7 +1,6 @@
 //! Manifests as YAML, without the values of Secrets.
 
 use serde_json::{Value, json};
-use windlass_api::collections::CollectMap;
 use windlass_objects::app_overrides::may_set_secret_values;
 use windlass_objects::differences::is_secret;
 use windlass_objects::manifest::ManifestId;
@@ -47,7 +46,7 @@ fn mask_secret_values(
                     mask_secret_values(id, &format!("{path}/{key}"), value, &other[key], mark),
                 )
             });
-            Value::Object(each.collect_map())
+            Value::Object(each.collect())
         }
         _ if value.is_null() || !is_hidden => value.clone(),
         _ => mask(value, other, mark),

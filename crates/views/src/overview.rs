@@ -9,7 +9,6 @@ use windlass_aggregator::reachable::mark_of;
 use windlass_aggregator::readiness::{self, Readiness};
 use windlass_api::binding::BindingState;
 use windlass_api::class::GateReason;
-use windlass_api::collections::StableSort;
 use windlass_api::conditions::{ManifestReason, Stage};
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::{PerClusterPlacementStatus as Entry, VersionStatus};
@@ -313,7 +312,7 @@ impl PlacementWithEntries {
             });
         let selected = status_entries(&self.placement).iter().chain(&self.restored);
         let mut all: Vec<_> = selected.filter_map(on).chain(leaving).collect();
-        all.stable_sort_by_key(|on| (on.state, text::natural(on.name)));
+        all.sort_by_cached_key(|on| (on.state, text::natural(on.name)));
         all
     }
 

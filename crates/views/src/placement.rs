@@ -13,7 +13,6 @@ use jiff::Timestamp;
 use windlass_aggregator::reachable::mark_of;
 use windlass_aggregator::readiness::{Readiness, State, is_summary};
 use windlass_aggregator::unlisted_objects;
-use windlass_api::collections::StableSort;
 use windlass_api::conditions::{Stage, placement_deleting, placement_scheduled};
 use windlass_api::placement::PerClusterPlacementStatus;
 use windlass_api::registry::condition_types;
@@ -153,7 +152,7 @@ pub fn of_clusters(
         return text + "no cluster has been selected\n";
     }
     if limit.is_some_and(|limit| limit < entries.len()) {
-        entries.stable_sort_by_key(|entry| {
+        entries.sort_by_cached_key(|entry| {
             mark_of(entry).is_none()
                 && cluster_summary_condition(entry).is_some_and(|c| c.status == "True")
         });
@@ -379,7 +378,7 @@ pub fn entries(placement: &Placement) -> &[PerClusterPlacementStatus] {
 /// The per-cluster entries, sorted by cluster name. Entries without a cluster come last.
 fn sorted_entries(placement: &Placement) -> Vec<&PerClusterPlacementStatus> {
     let mut sorted = Vec::from_iter(entries(placement));
-    sorted.stable_sort_by_key(|entry| {
+    sorted.sort_by_cached_key(|entry| {
         let name = entry.cluster_name.as_deref();
         (name.is_none(), name.map(text::natural))
     });

@@ -7,7 +7,6 @@ use jiff::Timestamp;
 use kube_core::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::addon::Addon;
-use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::placement::VersionStatus;
 use windlass_api::scoped::Placement;
 
@@ -27,7 +26,7 @@ const VERSION_COLUMN: usize = 1;
 /// has a revision.
 fn paired_cells(versions: &[VersionStatus]) -> Option<[String; 2]> {
     let running = versions.iter().filter(|it| it.clusters + it.remaining > 0);
-    let running: BTreeMap<_, _> = running.map(|it| (it.index, it.name.label())).collect_map();
+    let running: BTreeMap<_, _> = running.map(|it| (it.index, it.name.label())).collect();
     running.values().find(|it| it.is_some())?;
     let more = running.len().checked_sub(NAMED).filter(|it| *it > 0);
     let more = more.map(|it| format!(" and {it} more")).unwrap_or_default();
@@ -164,7 +163,7 @@ pub fn text(placements: &[Placement], addons: &[Addon], wide: bool, now: Timesta
     if all.is_empty() {
         return "there are no placements\n".to_owned();
     }
-    all.stable_sort_by_key(|it| (it.urgency, by_key(&it.key)));
+    all.sort_by_cached_key(|it| (it.urgency, by_key(&it.key)));
     let has_revisions = all.iter().any(|it| it.revisions.is_some());
     let with = |mut row: Vec<String>, cell: &str| {
         if has_revisions {

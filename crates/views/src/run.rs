@@ -13,7 +13,6 @@ use std::sync::Arc;
 
 use kube_core::ResourceExt;
 use windlass_api::class::class_of;
-use windlass_api::collections::StableSort;
 use windlass_api::scoped::{Placement, UpdateRun};
 
 use self::state::Phase;
@@ -34,7 +33,7 @@ pub fn has_ended(run: &UpdateRun) -> bool {
 
 pub fn newest_first(runs: &[Arc<UpdateRun>]) -> Vec<&UpdateRun> {
     let mut all: Vec<&UpdateRun> = runs.iter().map(Arc::as_ref).collect();
-    all.stable_sort_by_key(|run| Reverse(run.creation_timestamp()));
+    all.sort_by_cached_key(|run| Reverse(run.creation_timestamp()));
     all
 }
 

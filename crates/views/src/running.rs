@@ -11,7 +11,6 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 use windlass_api::Time;
 use windlass_api::binding::RunningVersion;
-use windlass_api::collections::CollectMap;
 use windlass_api::placement::VersionStatus;
 use windlass_api::scoped::Binding;
 use windlass_api::version::VersionName;
@@ -158,5 +157,5 @@ pub fn by_cluster<'a>(
         .into_iter()
         .chain(others)
         .filter_map(entry)
-        .collect_map()
+        .collect()
 }

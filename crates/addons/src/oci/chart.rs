@@ -7,7 +7,6 @@ use reqwest::Method;
 use reqwest::header::LINK;
 use windlass_api::addon::ChartVersion;
 use windlass_api::addon::chart::Unavailable;
-use windlass_api::collections::CollectMap;
 use windlass_status::Digest;
 
 use super::manifest::{self, Manifest, Metadata};
@@ -60,7 +59,7 @@ impl RegistryScan<'_> {
             .versions
             .iter()
             .map(|version| (version.version.as_str(), version))
-            .collect_map();
+            .collect();
         let inspect = |(at, tag): (usize, &Tag)| {
             let text = tag.version.text.as_str();
             let recorded = recorded.get(text).copied();

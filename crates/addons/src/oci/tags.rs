@@ -5,7 +5,6 @@ use std::collections::BTreeSet;
 use semver::Version;
 use serde::Deserialize;
 use url::Url;
-use windlass_api::collections::StableSort;
 
 use crate::version::Loose;
 
@@ -70,7 +69,7 @@ pub(crate) fn tag_of(version: &str) -> String {
 /// [`Collector`](crate::catalogue::Collector), it keeps those in use and the `newest` highest of the others.
 #[must_use]
 pub(crate) fn kept(mut all: Vec<Tag>, newest: usize, in_use: &[String]) -> (Vec<Tag>, Vec<Tag>) {
-    all.stable_sort_by(|a, b| b.version.cmp(&a.version));
+    all.sort_by(|a, b| b.version.cmp(&a.version));
     all.dedup_by(|a, b| a.tag == b.tag);
     let in_use: BTreeSet<_> = in_use.iter().map(String::as_str).collect();
     let mut others = 0;

@@ -6,7 +6,6 @@ use std::sync::{Arc, Weak};
 use parking_lot::Mutex;
 use serde_json::json;
 use windlass_api::class::HealthRule;
-use windlass_api::collections::CollectMap;
 use windlass_health_rules::Rules;
 use windlass_objects::manifest::Manifest;
 use windlass_objects::secret_values::first_with_references;
@@ -72,7 +71,7 @@ impl LoadedDesiredState {
             desired_state,
             works: placed.iter().map(|it| it.work).collect(),
             manifests,
-            lacking: lacking.into_iter().collect_map(),
+            lacking: lacking.into_iter().collect(),
             rules,
         }))
     }

@@ -2,7 +2,6 @@
 
 use maud::{Markup, html};
 use windlass_api::class::{Measurement, Outcome};
-use windlass_api::collections::StableSort;
 use windlass_api::text;
 use windlass_views::run::check::{Check, describe};
 use windlass_views::run::view::View;
@@ -44,7 +43,7 @@ pub(crate) fn chip(stage: &str, check: &Check) -> Markup {
 /// A line for each check, the worst first.
 pub(crate) fn results(view: &View) -> Markup {
     let mut all = Vec::from_iter(view.checks());
-    all.stable_sort_by_key(|(_, check)| check.state.badge().0);
+    all.sort_by_key(|(_, check)| check.state.badge().0);
     html! {
         @if !all.is_empty() {
             div #results {

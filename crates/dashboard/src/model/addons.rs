@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use kube::ResourceExt;
 use windlass_api::addon::{Addon, AddonChart, AddonRepository};
-use windlass_api::collections::StableSort;
 use windlass_api::registry::condition_types;
 use windlass_api::{Condition, text};
 use windlass_status::conditions::{find, is_true};
@@ -48,7 +47,7 @@ pub(crate) fn matching_rows<'a, K: ResourceExt, T>(
 ) -> Option<Vec<T>> {
     let mut all = Vec::from_iter(all?);
     all.retain(|object| object.name_any().contains(search));
-    all.stable_sort_by_key(|object| text::natural(&object.name_any()));
+    all.sort_by_cached_key(|object| text::natural(&object.name_any()));
     Some(all.into_iter().map(|object| row(object)).collect())
 }
 

@@ -1,7 +1,6 @@
 //! A placement together with its update runs: what about it needs a person.
 
 use windlass_api::ObjectKey;
-use windlass_api::collections::StableSort;
 use windlass_api::scoped::UpdateRun;
 use windlass_frontend::decisions::is_paused;
 use windlass_plan::planner::runs::is_run_of;
@@ -75,7 +74,7 @@ impl<'a> App<'a> {
     ) -> Vec<Self> {
         let mut all = Vec::from_iter(placed.iter().map(|it| Self::of(it.overview(context))));
         // Ignore updates in progress, because rows would jump during each rollout.
-        all.stable_sort_by_key(|app| {
+        all.sort_by_cached_key(|app| {
             let news = [
                 app.is_failing(),
                 !app.approvals.is_empty(),

@@ -3,7 +3,6 @@
 use std::cmp::Reverse;
 use std::collections::BTreeMap;
 
-use windlass_api::collections::StableSort;
 use windlass_api::names::master_snapshot_index;
 use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_status::runs::{clusters, index_used};
@@ -34,7 +33,7 @@ pub(crate) fn replaced_versions(run: &UpdateRun, placement: Option<&Placement>) 
         *counts.entry(index).or_default() += 1;
     }
     let mut all = Vec::from_iter(counts.keys().rev().copied());
-    all.stable_sort_by_key(|index| Reverse(counts.get(index)));
+    all.sort_by_cached_key(|index| Reverse(counts.get(index)));
     all.truncate(MAX_DIFFS);
     all
 }

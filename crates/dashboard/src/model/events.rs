@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 use k8s_openapi::api::core::v1::Event;
-use windlass_api::collections::StableSort;
 use windlass_views::tone::{Badge, Tone};
 
 pub(crate) struct EventRow {
@@ -27,7 +26,7 @@ pub(crate) fn event_rows(events: &[Arc<Event>], uid: &str) -> Vec<EventRow> {
             .is_none_or(|own| own == uid)
     });
     let mut lines: Vec<EventRow> = own.map(|event| event_row(event)).collect();
-    lines.stable_sort_by_key(|line| Reverse(line.last_seen));
+    lines.sort_by_cached_key(|line| Reverse(line.last_seen));
     lines
 }
 

@@ -6,7 +6,6 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 use kube::ResourceExt;
-use windlass_api::collections::StableSort;
 use windlass_api::decisions::Pause;
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::VersionStatus;
@@ -167,7 +166,7 @@ fn placements_by_cluster<'a>(
         }
     }
     for ClusterPlacementSummary { listed, .. } in all.values_mut() {
-        listed.stable_sort_by_key(|here| (here.state, by_key(&here.placement)));
+        listed.sort_by_cached_key(|here| (here.state, by_key(&here.placement)));
     }
     all
 }
@@ -233,11 +232,11 @@ fn row(
 
 /// Sorts the clusters, and breaks ties by name.
 fn sort(clusters: &mut [Cluster], by: Sort) {
-    clusters.stable_sort_by_key(|cluster| text::natural(&cluster.name));
+    clusters.sort_by_cached_key(|cluster| text::natural(&cluster.name));
     match by {
         Sort::Name => {}
         // Ignore updates in progress, because rows would jump during each rollout.
-        Sort::Health => clusters.stable_sort_by_key(|cluster| {
+        Sort::Health => clusters.sort_by_cached_key(|cluster| {
             let mut listed = cluster
                 .placements
                 .iter()
@@ -247,7 +246,7 @@ fn sort(clusters: &mut [Cluster], by: Sort) {
                 !listed.any(|here| here.state == CopyState::Failed),
             )
         }),
-        Sort::Version => clusters.stable_sort_by_key(|cluster| {
+        Sort::Version => clusters.sort_by_cached_key(|cluster| {
             let parts = cluster
                 .version
                 .iter()
@@ -256,9 +255,9 @@ fn sort(clusters: &mut [Cluster], by: Sort) {
                 .filter_map(|part| part.parse().ok())
                 .collect::<Vec<u64>>()
         }),
-        Sort::Nodes => clusters.stable_sort_by_key(|cluster| Reverse(cluster.nodes)),
-        Sort::Cpu => clusters.stable_sort_by_key(|cluster| Reverse(cluster.cpu)),
-        Sort::Memory => clusters.stable_sort_by_key(|cluster| Reverse(cluster.memory)),
+        Sort::Nodes => clusters.sort_by_cached_key(|cluster| Reverse(cluster.nodes)),
+        Sort::Cpu => clusters.sort_by_cached_key(|cluster| Reverse(cluster.cpu)),
+        Sort::Memory => clusters.sort_by_cached_key(|cluster| Reverse(cluster.memory)),
     }
 }
 
@@ -268,7 +267,7 @@ pub(crate) fn placement_rows<'a>(apps: &'a [App<'a>], route: &PageRoute) -> Vec<
         .iter()
         .filter(|app| app.overview.key.to_string().contains(&route.search));
     let mut rows = Vec::from_iter(matching);
-    rows.stable_sort_by_key(|app| {
+    rows.sort_by_cached_key(|app| {
         let is_fine = app.state.0 != Tone::Bad && app.failed_clusters() == 0;
         (is_fine, by_key(&app.overview.key))
     });

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, HashMap, HashSet};
 use std::sync::Arc;
 
 use kube::ResourceExt;
-use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::member::MemberCluster;
 use windlass_api::run::StageConfig;
 use windlass_api::scoped::UpdateRun;
@@ -90,7 +89,7 @@ impl Cell<'_> {
     /// The versions with their clusters by state. Those that fail come first, and then the newest.
     pub(crate) fn versions(&self) -> Vec<(Option<u64>, &BTreeMap<CopyState, usize>)> {
         let mut all = Vec::from_iter(self.counts.iter().rev().map(|(index, it)| (*index, it)));
-        all.stable_sort_by_key(|(_, states)| !states.contains_key(&CopyState::Failed));
+        all.sort_by_cached_key(|(_, states)| !states.contains_key(&CopyState::Failed));
         all
     }
 }
@@ -103,7 +102,7 @@ pub(crate) fn grid<'a>(
 ) -> Grid<'a> {
     let named = clusters.into_iter().flatten();
     let named = named.filter_map(|it| Some((it.metadata.name.as_deref()?, it.labels())));
-    let labels: HashMap<&str, &Labels> = named.collect_map();
+    let labels: HashMap<&str, &Labels> = named.collect();
     let matching = apps
         .iter()
         .filter(|app| app.overview.key.to_string().contains(&route.search));
@@ -216,9 +215,9 @@ fn by_stage<'a>(
     stages: &Stages<'a>,
     labels: &HashMap<&str, &Labels>,
 ) -> Cells<'a> {
-    let now: HashMap<&str, &str> = stages.members(stages.run).collect_map();
+    let now: HashMap<&str, &str> = stages.members(stages.run).collect();
     let earlier = app.runs.iter().rev().filter(|_| labels.is_empty());
-    let earlier: HashMap<&str, &str> = earlier.flat_map(|run| stages.members(run)).collect_map();
+    let earlier: HashMap<&str, &str> = earlier.flat_map(|run| stages.members(run)).collect();
     let stage_of = |name: &str| {
         let in_run = now.get(name).or_else(|| earlier.get(name)).copied();
         in_run.or_else(|| stages.selecting(labels.get(name)?))
@@ -246,7 +245,7 @@ fn value_order<'a>(rows: &[Row<'a>]) -> Vec<&'a str> {
         _ => None,
     });
     let mut all = Vec::from_iter(values);
-    all.stable_sort_by_key(|value| (text::natural(value), *value));
+    all.sort_by_cached_key(|value| (text::natural(value), *value));
     all
 }
 
@@ -283,7 +282,7 @@ fn choose_values<'a>(values: &[&'a str], rows: &[Row<'a>], skip: usize) -> Vec<&
         *worst = news.max(*worst);
     }
     let mut ranked = values.to_vec();
-    ranked.stable_sort_by_key(|value| Reverse(urgency.get(&Column::Value(value)).copied()));
+    ranked.sort_by_cached_key(|value| Reverse(urgency.get(&Column::Value(value)).copied()));
     let skip = if skip < ranked.len() { skip } else { 0 };
     let chosen = Vec::from_iter(ranked.into_iter().skip(skip).take(MAX_COLUMNS));
     values
@@ -315,7 +314,7 @@ fn label_keys<'a>(clusters: impl Iterator<Item = &'a Labels>) -> Vec<&'a str> {
         *counts.entry(key).or_default() += 1;
     }
     let mut keys = Vec::from_iter(counts.keys().copied());
-    keys.stable_sort_by_key(|key| Reverse(counts.get(key)));
+    keys.sort_by_cached_key(|key| Reverse(counts.get(key)));
     keys.truncate(MAX_KEYS);
     keys.sort_unstable();
     keys

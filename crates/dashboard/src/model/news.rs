@@ -6,7 +6,6 @@ use std::sync::Arc;
 use kube::ResourceExt;
 use windlass_api::addon::Addon;
 use windlass_api::class::GateReason;
-use windlass_api::collections::StableSort;
 use windlass_api::registry::condition_types;
 use windlass_api::{ObjectKey, text};
 use windlass_hub::caches::addons::addon_placement_name;
@@ -167,7 +166,7 @@ fn addons_besides(
     };
     let found = addons.iter().filter(|it| is_news(it) && !is_named(it));
     let mut names = Vec::from_iter(found.map(|it| it.name_any()));
-    names.stable_sort_by_key(|name| text::natural(name));
+    names.sort_by_cached_key(|name| text::natural(name));
     let subject = |search: String| Subject {
         text: format!("Addon {search}"),
         page: PageRoute {
@@ -209,7 +208,7 @@ fn lost(from: &Sources<'_>) -> Vec<Subject> {
     );
     names.extend(from.clusters.unreachable());
     let mut names = Vec::from_iter(names);
-    names.stable_sort_by_key(|name| text::natural(name));
+    names.sort_by_cached_key(|name| text::natural(name));
     let subject = |name: &str| Subject {
         text: name.to_owned(),
         page: PageRoute::to(DashboardPage::Cluster(name.to_owned())),

@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use serde_json::Value;
 use windlass_api::binding::BindingStatus;
-use windlass_api::collections::StableSort;
 use windlass_api::conditions::{ManifestReason, Stage};
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::{FailedResourcePlacement, PatchDetail, ResourceIdentifier};
@@ -130,7 +129,7 @@ pub(crate) fn object_rows(
             .filter(|report| report.state == LEFT_OVER),
     );
     all.retain(|report| report.id.to_string().to_lowercase().contains(search));
-    all.stable_sort_by_key(|report| {
+    all.sort_by_cached_key(|report| {
         let id = &report.id;
         let namespace = id.namespace.as_deref().map(text::natural);
         let kind = (id.group.clone(), id.version.clone(), id.kind.clone());

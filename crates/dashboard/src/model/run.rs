@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
-use windlass_api::collections::StableSort;
 use windlass_api::registry::keys::ROLLBACK_TO;
 use windlass_api::scoped::{MetricCheck, Placement, UpdateRun};
 use windlass_api::text::{self, agree, count};
@@ -25,7 +24,7 @@ use crate::route::RunControlAction;
 pub(crate) fn list(runs: &[Arc<UpdateRun>], search: &str) -> Vec<View> {
     let mut all: Vec<View> = newest_first(runs).into_iter().map(view::of).collect();
     all.retain(|view| view.run.contains(search) || view.placement.contains(search));
-    all.stable_sort_by_key(|view| view.ended);
+    all.sort_by_key(|view| view.ended);
     all
 }
 
@@ -68,9 +67,7 @@ pub(crate) fn run_page_view(
         .chain(&mut view.rollback)
         .filter(|stage| stage.clusters.len() > most)
     {
-        stage
-            .clusters
-            .stable_sort_by_key(|cluster| cluster.state.rank());
+        stage.clusters.sort_by_key(|cluster| cluster.state.rank());
         stage.clusters.truncate(most);
         is_truncated = true;
     }

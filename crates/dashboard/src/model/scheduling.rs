@@ -8,7 +8,6 @@ use std::collections::BTreeMap;
 
 use kube::ResourceExt;
 use windlass_api::binding::BindingState;
-use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::snapshot::ClusterDecision;
 use windlass_api::text;
 use windlass_plan::planner::observed_state::ObservedState;
@@ -46,9 +45,9 @@ pub(crate) fn explain_scheduling(mut observed: ObservedState, search: &str) -> S
     let matching = all.filter(|decision| decision.cluster_name.contains(search));
     let by_name: BTreeMap<_, _> = matching
         .map(|decision| (decision.cluster_name.clone(), decision))
-        .collect_map();
+        .collect();
     let mut decisions: Vec<ClusterDecision> = by_name.into_values().collect();
-    decisions.stable_sort_by_key(|decision| {
+    decisions.sort_by_cached_key(|decision| {
         let score = decision
             .cluster_score
             .map(|score| (score.topology_spread_score, score.affinity_score));

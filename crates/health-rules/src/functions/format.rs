@@ -1,7 +1,5 @@
 //! The function `format` of CEL's extension for strings.
 
-use windlass_api::collections::StableSort;
-
 use crate::cost::BYTES_PER_STEP;
 use crate::time;
 use crate::value::{CelMap, Value};
@@ -146,7 +144,7 @@ fn write_map(map: &CelMap, out: &mut String) -> Option<()> {
         .sorted_keys()
         .map(|key| Some((text_of(key)?, map.get(key)?)));
     let mut entries = entries.collect::<Option<Vec<_>>>()?;
-    entries.stable_sort_by(|a, b| a.0.cmp(&b.0));
+    entries.sort_by(|a, b| a.0.cmp(&b.0));
     out.push('{');
     for (index, (key, value)) in entries.iter().enumerate() {
         out.extend([if index > 0 { ", " } else { "" }, key, ": "]);

@@ -10,7 +10,6 @@ use windlass_addons::catalogue::{Catalogue, InUse, chart_spec, object_name};
 use windlass_addons::oci::{Known, KnownTags};
 use windlass_api::ObjectKey;
 use windlass_api::addon::{AddonChart, AddonRepository, ChartSpec};
-use windlass_api::collections::CollectMap;
 use windlass_api::registry::keys;
 use windlass_cluster::{ApiError, Writer};
 use windlass_status::Digest;
@@ -39,7 +38,7 @@ pub(super) async fn sync_charts(
     let mut before: BTreeMap<String, Arc<AddonChart>> = charts_of_repository(caches, &name)
         .into_iter()
         .map(|chart| (chart.name_any(), chart))
-        .collect_map();
+        .collect();
     let mut due = Vec::new();
     let gone = before.values().map(|chart| chart.spec.chart.clone());
     let gone: Vec<String> = gone
@@ -109,7 +108,7 @@ pub(super) fn known_tags(caches: &AddonCaches, repository: &str) -> KnownTags {
             };
             (chart.spec.chart.clone(), known)
         });
-    all.collect_map()
+    all.collect()
 }
 
 /// Digest of the content and metadata of the AddonCharts. If it has changed since the last write, somebody has edited

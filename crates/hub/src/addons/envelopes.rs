@@ -14,7 +14,6 @@ use windlass_addons::pack::{Envelope, Mark};
 use windlass_addons::placed::{Outcome, Why};
 use windlass_api::ObjectKey;
 use windlass_api::addon::{Addon, RenderedEnvelope};
-use windlass_api::collections::CollectMap;
 use windlass_api::registry::{keys, reasons};
 use windlass_cluster::{ApiError, Propagation, Writer};
 use windlass_objects::fields::annotate;
@@ -233,7 +232,7 @@ pub(super) fn find_listed_envelope(
         data: data
             .iter()
             .map(|(key, object)| (key.clone(), object.clone()))
-            .collect_map(),
+            .collect(),
     })
 }
 
@@ -283,7 +282,7 @@ fn user_metadata_entries(object: &Value, field: &str) -> Option<BTreeMap<String,
     };
     let texts = all.iter().filter(|(key, _)| counts(key));
     let texts = texts.filter_map(|(key, value)| Some((key.clone(), value.as_str()?.to_owned())));
-    Some(texts.collect_map())
+    Some(texts.collect())
 }
 
 /// Writes the envelopes and the namespaces that they need; see [`ensure_namespaces`] for `own`.

@@ -11,7 +11,6 @@ use windlass_addons::release::{self, RenderScope};
 use windlass_api::ObjectKey;
 use windlass_api::addon::Addon;
 use windlass_api::addon::render::HookPolicy;
-use windlass_api::collections::CollectMap;
 use windlass_cluster::ApiError;
 use windlass_plan::content::{Content, hashes_of};
 use windlass_plan::render;
@@ -89,7 +88,7 @@ impl AddonActor {
         let envelope = Envelope {
             namespace: None,
             name: addon.name_any(),
-            data: numbered.map(|(at, it)| (at.to_string(), it)).collect_map(),
+            data: numbered.map(|(at, it)| (at.to_string(), it)).collect(),
         };
         let opened = render::open(vec![envelope.to_selected_object()], &[], &self.filter);
         Arc::new(Content {

@@ -6,7 +6,6 @@ use windlass_addons::evaluate::Credentials;
 use windlass_addons::source::SecretData;
 use windlass_addons::{Fault, Source};
 use windlass_api::addon::{AddonRepository, RepositorySpec, SecretReference};
-use windlass_api::collections::CollectMap;
 use windlass_api::{ObjectKey, names};
 use windlass_cluster::{ApiError, Writer};
 use windlass_status::digest::Digest;
@@ -122,7 +121,7 @@ async fn read_secret(
     }
     let uid = secret.metadata.uid.unwrap_or_default();
     let data = secret.data.unwrap_or_default().into_iter();
-    let data: SecretData = data.map(|(key, value)| (key, value.0)).collect_map();
+    let data: SecretData = data.map(|(key, value)| (key, value.0)).collect();
     let digests: Vec<_> = data
         .iter()
         .map(|(key, value)| json!([uid, key, Digest::of_bytes(value)]))

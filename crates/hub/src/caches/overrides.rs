@@ -142,11 +142,7 @@ impl Overrides {
     }
 
     /// As [`Self::read_only`], for the ResourceOverrides of one namespace.
-    pub fn read_only_in_namespace(
-        client: &Client,
-        caches: &CacheSet,
-        namespace: &str,
-    ) -> Self {
+    pub fn read_only_in_namespace(client: &Client, caches: &CacheSet, namespace: &str) -> Self {
         let config = watcher::Config::default;
         let api = Api::namespaced(client.clone(), namespace);
         let overrides = Cache::start("overrides", api, config(), subject_index_options());

@@ -3,7 +3,6 @@
 use std::sync::Arc;
 
 use windlass_api::ObjectKey;
-use windlass_api::collections::StableSort;
 use windlass_api::scoped::Binding;
 use windlass_api::values::labels_and_values;
 use windlass_cluster::ApiError;
@@ -49,7 +48,7 @@ impl Delivery {
         let mut keys = bindings.keys_by_parent(BY_PLACEMENT, &sending.content.placement);
         keys.retain(|it| *it != ObjectKey::of(&**binding));
         // The hash at the end of a name spreads the sample over the batches.
-        keys.stable_sort_by_key(|it| it.name.rsplit('-').next().map(str::to_owned));
+        keys.sort_by_cached_key(|it| it.name.rsplit('-').next().map(str::to_owned));
         let mut versions = Vec::new();
         for key in keys.iter().take(SAMPLE) {
             if let Some(other) = bindings.get(key) {

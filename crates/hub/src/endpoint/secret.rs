@@ -7,7 +7,6 @@ use k8s_openapi::api::core::v1::Secret;
 use kube::ResourceExt;
 use windlass_addons::source::SecretData;
 use windlass_api::ObjectKey;
-use windlass_api::collections::CollectMap;
 use windlass_api::names::HUB_NAMESPACE;
 use windlass_api::registry::keys;
 use windlass_cluster::{Cache, Writer};
@@ -84,7 +83,7 @@ pub(crate) fn client_from_secret(secret: Secret) -> Result<Arc<EndpointClient>, 
         return Err(why);
     }
     let data = secret.data.unwrap_or_default().into_iter();
-    let data: SecretData = data.map(|(key, value)| (key, value.0)).collect_map();
+    let data: SecretData = data.map(|(key, value)| (key, value.0)).collect();
     EndpointClient::new(data).map(Arc::new)
 }
 

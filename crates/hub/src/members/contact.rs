@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use jiff::Timestamp;
 use kube::ResourceExt;
-use windlass_api::collections::CollectMap;
 use windlass_api::member::MemberCluster;
 use windlass_scheduler::ClusterView;
 
@@ -38,7 +37,7 @@ impl Members {
         names
             .filter_map(|name| Some((self.last_contact(&name)?, name)))
             .map(|(at, name)| (name, at))
-            .collect_map()
+            .collect()
     }
 
     /// Reconciles a cluster's bindings again when the cluster next answers or its agent reports. Delivery uses this to

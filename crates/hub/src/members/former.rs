@@ -9,7 +9,6 @@ use std::collections::BTreeMap;
 use k8s_openapi::api::core::v1::ConfigMap;
 use kube::ResourceExt;
 use serde::{Deserialize, Serialize};
-use windlass_api::collections::CollectMap;
 use windlass_api::member::{Identity, MemberCluster, Taint};
 use windlass_api::registry::keys;
 use windlass_api::{finalizers, labels, names, values};
@@ -47,7 +46,7 @@ impl Former {
             labels: own,
             values: values::entries(cluster)
                 .map(|(key, text)| (key.to_owned(), text.to_owned()))
-                .collect_map(),
+                .collect(),
             taints: cluster.spec.taints.clone().unwrap_or_default(),
         }
     }

@@ -3,7 +3,6 @@
 
 use std::fmt;
 
-use windlass_api::collections::StableSort;
 use windlass_api::placement::ResourceIdentifier;
 use windlass_api::scoped::Placement;
 use windlass_api::{ObjectKey, PLACEMENT_GROUP, text};
@@ -93,7 +92,7 @@ pub(crate) fn first(left: &[LeftBehind]) -> String {
 #[must_use]
 pub(crate) fn list(left: &[LeftBehind]) -> String {
     let mut left: Vec<&LeftBehind> = left.iter().collect();
-    left.stable_sort_by_key(|one| text::natural(&one.to_string()));
+    left.sort_by_cached_key(|one| text::natural(&one.to_string()));
     let mut text = String::new();
     for (index, one) in left.iter().enumerate() {
         let one = one.to_string();

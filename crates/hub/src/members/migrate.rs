@@ -27,7 +27,6 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use kube::ResourceExt;
-use windlass_api::collections::StableSort;
 use windlass_api::conditions::{Stage, Status};
 use windlass_api::member::{MemberCluster, MemberClusterStatus};
 use windlass_api::registry::{condition_types, keys, reasons};
@@ -435,7 +434,7 @@ impl Members {
 
 /// Lists placements, and explains the problem of the first one for which it is known.
 fn describe_placements(mut left: Vec<(String, Option<String>)>) -> Option<String> {
-    left.stable_sort_by_key(|(name, _)| text::natural(name));
+    left.sort_by_cached_key(|(name, _)| text::natural(name));
     let names: Vec<&str> = left.iter().map(|(name, _)| name.as_str()).collect();
     let named = names.get(..NAMED).unwrap_or(&names).join(", ");
     let number = (!left.is_empty()).then_some(left.len())?;

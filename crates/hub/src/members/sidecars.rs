@@ -5,10 +5,7 @@ use windlass_member::properties::VERSION;
 use windlass_objects::services::{SidecarPort, Topology, resolves_sidecar_ports};
 
 /// Empty if the cluster has not reported its version.
-pub fn cut_off_sidecar_ports(
-    cluster: &MemberCluster,
-    app: &Topology<'_>,
-) -> Vec<SidecarPort> {
+pub fn cut_off_sidecar_ports(cluster: &MemberCluster, app: &Topology<'_>) -> Vec<SidecarPort> {
     let properties = cluster
         .status
         .as_ref()

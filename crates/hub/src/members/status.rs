@@ -301,9 +301,7 @@ pub fn member_agent_status(cluster: &MemberCluster) -> Option<&AgentStatus> {
     find_member_agent(cluster.status.as_ref()?.agent_status.as_deref())
 }
 
-pub fn member_agent_status_mut(
-    status: &mut MemberClusterStatus,
-) -> Option<&mut AgentStatus> {
+pub fn member_agent_status_mut(status: &mut MemberClusterStatus) -> Option<&mut AgentStatus> {
     let mut agents = status.agent_status.iter_mut().flatten();
     agents.find(|agent| agent.type_ == MEMBER_AGENT)
 }

@@ -7,7 +7,6 @@ use std::time::Duration;
 use dashmap::DashMap;
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
-use windlass_api::collections::StableSort;
 use windlass_api::pull::Work;
 use windlass_api::registry::keys;
 use windlass_cluster::clock::{self, Instant};
@@ -267,7 +266,7 @@ impl Pull {
             .iter()
             .map(|item| (item, self.cached_work(&desired.namespace, &item.name)))
             .collect();
-        live.stable_sort_by(|a, b| a.0.name.cmp(&b.0.name));
+        live.sort_by(|a, b| a.0.name.cmp(&b.0.name));
         let seen: Vec<Seen<'_>> = live
             .iter()
             .map(|(item, live)| Seen {

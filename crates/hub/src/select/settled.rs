@@ -15,7 +15,6 @@ use kube::ResourceExt;
 use kube::core::{ApiResource, DynamicObject, GroupVersionKind};
 use parking_lot::Mutex;
 use windlass_api::ObjectKey;
-use windlass_api::collections::StableSort;
 use windlass_api::names::HUB_NAMESPACE;
 use windlass_api::scoped::Placement;
 use windlass_cluster::ApiError;
@@ -176,7 +175,7 @@ impl Resources {
             notes.extend(listed::add_missing_envelopes(
                 selectors, manifests, &stored,
             )?);
-            manifests.stable_sort_by_key(|it| order::key(&it.id));
+            manifests.sort_by_cached_key(|it| order::key(&it.id));
         }
         let values_wait = self.add_secret_values(manifests, &stored).await;
         let values_wait = values_wait.map_err(|it| to_select_error(&it))?;

@@ -6,7 +6,6 @@ use kube::ResourceExt;
 use kube::api::DynamicObject;
 use kube::config::Kubeconfig;
 use serde_json::{Value, json};
-use windlass_api::collections::CollectMap;
 use windlass_api::gitops::LASTING_HINT;
 use windlass_api::labels::KUBECTL_LAST_APPLIED;
 use windlass_api::registry::keys;
@@ -108,7 +107,7 @@ impl ClusterSource {
                 .iter()
                 .filter(|(key, _)| *key != KUBECTL_LAST_APPLIED)
                 .map(|(key, text)| (key.clone(), text.clone()))
-                .collect_map(),
+                .collect(),
             phase,
             version: None,
         }

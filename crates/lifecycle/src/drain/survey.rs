@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use kube::{Api, Client, ResourceExt};
 use windlass_api::binding::BindingState;
-use windlass_api::collections::StableSort;
 use windlass_api::decisions::Pause;
 use windlass_api::eviction::{
     ClusterResourcePlacementDisruptionBudget as Budget, DisruptionBudgetSpec,
@@ -43,9 +42,9 @@ impl DrainPlan {
 
     pub(super) fn sort(&mut self) {
         self.items
-            .stable_sort_by(|a, b| text::natural_order(&a.placement, &b.placement));
+            .sort_by(|a, b| text::natural_order(&a.placement, &b.placement));
         self.remaining
-            .stable_sort_by(|a, b| text::natural_order(&a.what, &b.what));
+            .sort_by(|a, b| text::natural_order(&a.what, &b.what));
     }
 
     /// A ResourcePlacement can't be evicted, but the drain waits for a removal that has begun.

@@ -7,7 +7,6 @@ use futures::future::{BoxFuture, ready};
 use kube::{Api, Client};
 use windlass_api::ObjectKey;
 use windlass_api::binding::BindingState;
-use windlass_api::collections::CollectMap;
 use windlass_api::scoped::{Binding, Placement, Scope};
 use windlass_frontend::objects::list;
 use windlass_frontend::version_diff::list_versions;
@@ -63,7 +62,7 @@ impl NewOwnerCandidates {
         let bound = bindings
             .into_iter()
             .filter_map(|binding| Some((placement_of(&binding)?, binding)));
-        let mut bound: BTreeMap<ObjectKey, Binding> = bound.collect_map();
+        let mut bound: BTreeMap<ObjectKey, Binding> = bound.collect();
         let existing: BTreeSet<ObjectKey> = placements.iter().map(ObjectKey::of).collect();
         let ids: Vec<ManifestId> = orphan.entries().iter().map(id_of).collect();
         let (mut new_owners, filter) = (Self::none(orphan), ApiFilter::default());

@@ -8,7 +8,6 @@ use k8s_openapi::apimachinery::pkg::util::intstr::IntOrString;
 use kube::Client;
 use windlass_api::ObjectKey;
 use windlass_api::binding::BindingState;
-use windlass_api::collections::StableSort;
 use windlass_api::conditions::RunCondition;
 use windlass_api::scoped::{Binding, Placement, UpdateRun};
 use windlass_cluster::cache::once;
@@ -63,7 +62,7 @@ pub(crate) async fn deliver_hub_version(
             sort_by_run_order(hub.client(), &placement, &mut kept).await;
         }
         // The rollout passes over a cluster that is deselected or has failed over, so the others must not wait for it.
-        kept.stable_sort_by_key(|kept| is_deselected(kept) || FAILED_OVER.is_set(&kept.binding));
+        kept.sort_by_cached_key(|kept| is_deselected(kept) || FAILED_OVER.is_set(&kept.binding));
         let mut rest = &kept[..];
         let new_retry = || ConflictRetry::with_jitter().with_max_attempts(6);
         let mut retry = new_retry();
@@ -122,7 +121,7 @@ async fn sort_by_run_order(hub: &Client, placement: &ObjectKey, kept: &mut [&Clu
     let Some(run) = holder(&own) else {
         return;
     };
-    kept.stable_sort_by_key(|kept| {
+    kept.sort_by_cached_key(|kept| {
         runs::clusters(run)
             .position(|it| {
                 it.cluster_name == kept.cluster()

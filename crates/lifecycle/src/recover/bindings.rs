@@ -1,7 +1,6 @@
 //! Lists the bindings that the command line chooses.
 
 use kube::Client;
-use windlass_api::collections::StableSort;
 use windlass_api::labels::placement_selector;
 use windlass_api::scoped::{Binding, Scope};
 use windlass_api::text::natural;
@@ -51,6 +50,6 @@ pub(crate) fn kept_versions(bindings: Vec<Binding>) -> Vec<ClusterKeptVersion> {
         .into_iter()
         .filter_map(ClusterKeptVersion::of)
         .collect();
-    all.stable_sort_by_key(|kept| (by_key(&kept.placement), natural(kept.cluster())));
+    all.sort_by_cached_key(|kept| (by_key(&kept.placement), natural(kept.cluster())));
     all
 }

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kube::{Client, ResourceExt};
 use serde_json::Value;
-use windlass_api::collections::CollectMap;
 use windlass_api::placement::SelectionScope;
 use windlass_api::registry::keys;
 use windlass_api::scoped::Placement;
@@ -170,7 +169,7 @@ fn labels_of(manifest: &Value) -> BTreeMap<String, String> {
         let value = value.as_str()?;
         Some((key.clone(), value.to_owned()))
     });
-    texts.collect_map()
+    texts.collect()
 }
 
 #[cfg(test)]

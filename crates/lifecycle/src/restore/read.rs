@@ -3,7 +3,6 @@
 use kube::core::{ApiResource, DynamicObject};
 use kube::{Client, ResourceExt};
 use serde_json::Value;
-use windlass_api::collections::StableSort;
 use windlass_api::work::{AppliedResourceMeta, AppliedWork};
 use windlass_cluster::{ApiError, Discovery, Writer};
 use windlass_frontend::kubernetes::get_object;
@@ -49,7 +48,7 @@ pub(crate) fn objects_from_manifests(manifests: Vec<Value>) -> Vec<RestoredObjec
 }
 
 fn sort_in_creation_order(mut objects: Vec<RestoredObject>) -> Vec<RestoredObject> {
-    objects.stable_sort_by_key(|object| order::key(&object.id));
+    objects.sort_by_cached_key(|object| order::key(&object.id));
     objects
 }
 

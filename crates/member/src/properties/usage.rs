@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
-use windlass_api::collections::CollectMap;
 use windlass_api::member::ResourceUsage;
 use windlass_api::{Time, quantity};
 
@@ -70,7 +69,7 @@ impl Usage {
     pub fn observed(&self, now: Timestamp) -> ResourceUsage {
         let quantities = |amounts: &BTreeMap<String, i128>| {
             let entry = |(name, amount): (&String, &i128)| (name.clone(), written(name, *amount));
-            Some(amounts.iter().map(entry).collect_map())
+            Some(amounts.iter().map(entry).collect())
         };
         ResourceUsage {
             capacity: quantities(&self.capacity),

@@ -6,7 +6,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::OwnerReference;
 use kube::ResourceExt;
 use windlass_api::ObjectKey;
-use windlass_api::collections::StableSort;
 use windlass_api::names::member_namespace;
 use windlass_api::work::AppliedResourceMeta;
 use windlass_cluster::ApiError;
@@ -82,7 +81,7 @@ pub(crate) async fn preview_removal(
     let assessed = inventory.entries().iter().zip(wants.assess(&ids).await);
     let mut assessed = Vec::from_iter(assessed.enumerate());
     // Volumes, CRDs and then Namespaces come after what may be in them.
-    assessed.stable_sort_by_key(|(at, _)| (has_contents(&ids[*at]), ids[*at].kind == "Namespace"));
+    assessed.sort_by_cached_key(|(at, _)| (has_contents(&ids[*at]), ids[*at].kind == "Namespace"));
     let mut all = BTreeMap::new();
     for (at, (entry, assessment)) in assessed {
         let (id, mut claims) = (id_of(entry), Vec::new());

@@ -20,7 +20,6 @@ use std::collections::BTreeSet;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::ManagedFieldsEntry;
 use kube::core::DynamicObject;
 use serde_json::{Value, json};
-use windlass_api::collections::CollectMap;
 use windlass_objects::manifest::Manifest;
 use windlass_status::managed_fields::{Fields, lookup, unite};
 
@@ -92,7 +91,7 @@ impl<'a> AddedFields<'a> {
         if let Some(keys) = hub.get("f:stringData").cloned() {
             unite(
                 &mut hub,
-                &[("f:data".to_owned(), keys)].into_iter().collect_map(),
+                &[("f:data".to_owned(), keys)].into_iter().collect(),
             );
         }
         let protected = fields(&|entry| {
@@ -349,7 +348,7 @@ fn managed_children<'v>(
 fn keyed_list_items<'v>(list: &'v [Value], keys: &[&str]) -> Option<Vec<ManagedChild<'v>>> {
     let elements = identities(list, keys)?.into_iter().map(|values| {
         let names = keys.iter().map(|key| (*key).to_owned());
-        format!("k:{}", Value::Object(names.zip(values).collect_map()))
+        format!("k:{}", Value::Object(names.zip(values).collect()))
     });
     Some(elements.zip(list).collect())
 }
@@ -389,7 +388,7 @@ fn overlay_manifest(
             let named = merged.filter_map(|(element, value)| {
                 Some((element.strip_prefix("f:")?.to_owned(), value))
             });
-            Value::Object(named.collect_map())
+            Value::Object(named.collect())
         }
     }
 }

@@ -11,7 +11,6 @@
 
 use kube::core::DynamicObject;
 use serde_json::{Map, Value, json};
-use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::labels;
 use windlass_api::registry::keys;
 use windlass_objects::config;
@@ -124,7 +123,7 @@ fn extract_owned_fields(
                     Some((place, owned))
                 })
                 .collect();
-            items.stable_sort_by_key(|(place, _)| *place);
+            items.sort_by_key(|(place, _)| *place);
             items.into_iter().map(|(_, item)| item).collect()
         }
         _ => {
@@ -132,7 +131,7 @@ fn extract_owned_fields(
                 let name = key.strip_prefix("f:")?;
                 Some((name.to_owned(), owned))
             });
-            Value::Object(named.collect_map())
+            Value::Object(named.collect())
         }
     }
 }

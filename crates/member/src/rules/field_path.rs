@@ -4,7 +4,6 @@
 use std::collections::BTreeSet;
 
 use serde_json::{Value, json};
-use windlass_api::collections::StableSort;
 use windlass_objects::pointer;
 use windlass_status::managed_fields::{Fields, lookup};
 
@@ -76,7 +75,7 @@ pub(crate) fn managed_field_paths(
 ) -> Vec<Vec<FieldPathSegment>> {
     let mut elements: Vec<_> = fields.iter().filter(|(key, _)| *key != ".").collect();
     // Items are inserted at their positions, so they must be in the order of the live list.
-    elements.stable_sort_by_key(|(element, _)| item_position(element, live));
+    elements.sort_by_cached_key(|(element, _)| item_position(element, live));
     let mut paths = Vec::new();
     for (element, below) in elements {
         let (Some(below), Some(live)) = (below.as_object(), lookup(element, live)) else {

@@ -3,7 +3,6 @@
 //! A second dry run, which changes nothing, shows these fields: they are the only ones that differ in its answer.
 
 use serde_json::Value;
-use windlass_api::collections::CollectMap;
 
 use crate::rules::schema::{Schema, identity};
 
@@ -52,7 +51,7 @@ pub(crate) fn reset_webhook_stamps(
                 );
                 (value.is_null() || !kept.is_null()).then(|| (name.clone(), kept))
             });
-            Value::Object(fields.collect_map())
+            Value::Object(fields.collect())
         }
         Value::Array(items) if live.is_array() => {
             let keys = schema.keys(field, items);

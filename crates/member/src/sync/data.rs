@@ -3,7 +3,6 @@
 use std::collections::HashSet;
 
 use serde_json::Value;
-use windlass_api::collections::StableSort;
 use windlass_objects::data::{AffectedVolumes, MAX_LISTED, VolumeHolder, VolumeInventory};
 use windlass_objects::deletion::{is_container, is_crd, is_workload};
 use windlass_objects::manifest::ManifestId;
@@ -88,11 +87,11 @@ pub(crate) async fn find_data_holdings(
     };
     let own = volumes.iter().filter(|it| it.is_bound).filter(is_own);
     holdings.claims = own.map(|it| it.id.clone()).collect();
-    holdings.claims.stable_sort_by(ManifestId::cmp);
+    holdings.claims.sort_by(ManifestId::cmp);
     holdings.claims.truncate(MAX_LISTED);
     // If there are too many, drop claims and volumes first: their kind already shows that they hold data.
     let rank = |it: &VolumeHolder| (is_volume(&it.id), it.id.clone());
-    holdings.holders.stable_sort_by_key(rank);
+    holdings.holders.sort_by_cached_key(rank);
     holdings.holders.truncate(MAX_LISTED);
     Some(holdings)
 }

@@ -4,7 +4,6 @@ use std::sync::Arc;
 
 use kube::core::DynamicObject;
 use serde_json::Value;
-use windlass_api::collections::StableSort;
 use windlass_api::conditions::ManifestReason;
 use windlass_cluster::discovery::KnownKind;
 use windlass_objects::availability::Availability;
@@ -49,7 +48,7 @@ impl<'a> EventHooks<'a> {
         facts: &mut SyncContext,
     ) -> Self {
         let mut own = Vec::from_iter(items.extract_if(.., |item| item.hook.is_some()));
-        own.stable_sort_by_key(|item| {
+        own.sort_by_cached_key(|item| {
             let position = item.hook.as_ref().map(|hook| hook.sort_key(item.id()));
             // The workloads may need the other hooks to become available.
             (awaits_workloads(item.manifest), position, wave(item.id()))
@@ -194,7 +193,7 @@ impl<'a> EventHooks<'a> {
             }
             items.push(item);
         }
-        items.stable_sort_by_key(|item| item.ordinal);
+        items.sort_by_key(|item| item.ordinal);
         if let Some(obstacle) = self.obstacle.filter(|_| is_pre) {
             mark_waiting_for_hook(items, &obstacle);
         }

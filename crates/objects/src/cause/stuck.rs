@@ -11,7 +11,6 @@
 
 use jiff::Timestamp;
 use windlass_api::cause::Cause;
-use windlass_api::collections::StableSort;
 
 use super::container::spec_of;
 use super::context::DiagnosisContext;
@@ -100,7 +99,7 @@ pub fn find_stuck_pod(
             .pods_of(workload)
             .filter(|it| !it.is_condition_true("Ready")),
     );
-    unready.stable_sort_by_key(|it| ordinal(it));
+    unready.sort_by_cached_key(|it| ordinal(it));
     let updated = unready
         .iter()
         .filter(|it| it.metadata.labels.revision == update.revision);

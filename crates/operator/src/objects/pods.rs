@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 
 use serde_json::{Map, Value, json};
-use windlass_api::collections::CollectMap;
 use windlass_api::quantity;
 use windlass_api::registry::keys;
 use windlass_api::runtime::{PullPolicy, Resources, RuntimeSpec, Toleration};
@@ -51,7 +50,7 @@ fn json_string_map(given: Option<BTreeMap<String, String>>) -> Map<String, Value
     let given = given.into_iter().flatten();
     given
         .map(|(key, value)| (key, Value::from(value)))
-        .collect_map()
+        .collect()
 }
 
 fn pod_spec(parent: &OwningRuntime<'_>, spec: &RuntimeSpec) -> Value {

@@ -3,7 +3,6 @@
 //! The status is the only record of when a difference was first seen, so that time survives a restart.
 
 use windlass_api::binding::{BindingStatus, Progress};
-use windlass_api::collections::StableSort;
 use windlass_api::conditions::ManifestReason;
 use windlass_api::placement::{
     DiffedResourcePlacement, DriftedResourcePlacement, ResourceIdentifier,
@@ -119,10 +118,10 @@ pub(super) fn add_differences(
     }
     reading
         .drifted
-        .stable_sort_by(|a, b| a.identifier.cmp(&b.identifier));
+        .sort_by(|a, b| a.identifier.cmp(&b.identifier));
     reading
         .diffed
-        .stable_sort_by(|a, b| a.identifier.cmp(&b.identifier));
+        .sort_by(|a, b| a.identifier.cmp(&b.identifier));
 }
 
 fn first_observed_time<'a>(

@@ -16,7 +16,6 @@ use std::sync::Arc;
 
 use jiff::{SignedDuration, Timestamp};
 use windlass_api::binding::{FailureRecord, MAX_FAILURES, RecordedFailure};
-use windlass_api::collections::StableSort;
 use windlass_api::conditions::{ManifestReason, Stage};
 use windlass_api::scoped::Binding;
 use windlass_objects::Cluster;
@@ -76,7 +75,7 @@ pub fn overrides_in_place_of(other: Cluster<'_>, theirs: &[Version], own: &[Vers
             && theirs.iter().all(|it| it.parent() != version.parent())
     });
     let mut all = Vec::from_iter(theirs.iter().chain(only_own));
-    all.stable_sort_by_key(|it| it.precedence());
+    all.sort_by_key(|it| it.precedence());
     Lists::from_versions(all)
 }
 

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use windlass_api::binding::{MAX_WORKLOADS, ObservedReplicas, ObservedWorkload, ReplicaConflict};
 use windlass_api::cause::Cause;
-use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::conditions::{Stage, Status};
 use windlass_api::registry::{condition_types, keys, reasons};
 use windlass_api::scoped::Binding;
@@ -41,7 +40,7 @@ impl Reported {
         let observed = binding.status.as_ref()?.observed_replicas.as_ref()?;
         let divided = observed.divided.iter();
         Some(Self {
-            divided: divided.map(|it| (it.key.clone(), it.clone())).collect_map(),
+            divided: divided.map(|it| (it.key.clone(), it.clone())).collect(),
             others_serve: observed.undivided_serving,
             short_since: binding.state().short_since,
         })
@@ -141,7 +140,7 @@ fn workload_replica_statuses(
         Some(observed)
     });
     let mut all = Vec::from_iter(divided);
-    all.stable_sort_by_key(|it| (it.conflict.is_none(), !it.has_unavailable_replicas()));
+    all.sort_by_key(|it| (it.conflict.is_none(), !it.has_unavailable_replicas()));
     all
 }
 

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use kube_core::ResourceExt;
 use windlass_api::class::CheckPhase;
-use windlass_api::collections::StableSort;
 use windlass_api::conditions::{RunCondition, Status};
 use windlass_api::decisions::{ApprovalTool, SkippableGate, rollback_now_request_name};
 use windlass_api::log::{LogAction, PlacementLogSpec};
@@ -33,7 +32,7 @@ pub fn open(log: &PlacementLogSpec, mut runs: Vec<Arc<UpdateRun>>) -> Vec<Arc<Up
                 && log.entries.iter().all(|it| it.id != entry.id)
         })
     });
-    runs.stable_sort_by_key(|run| Reverse((created(&run.metadata), run.name_any())));
+    runs.sort_by_cached_key(|run| Reverse((created(&run.metadata), run.name_any())));
     runs.truncate(MOST_OPEN);
     runs.reverse();
     runs

@@ -10,7 +10,6 @@ use std::collections::BTreeMap;
 use kube_core::ResourceExt;
 use serde::{Deserialize, Serialize};
 use serde_json::json;
-use windlass_api::collections::CollectMap;
 use windlass_api::gzip;
 use windlass_api::scoped::{Binding, UpdateRun};
 use windlass_status::assignment::Assignment;
@@ -59,7 +58,7 @@ pub(crate) fn run_pinned_labels(run: &UpdateRun) -> BTreeMap<String, Labels> {
         let clusters = clusters.into_iter();
         clusters.map(move |cluster| (cluster, labels.clone()))
     };
-    groups.into_iter().flatten().flat_map(each).collect_map()
+    groups.into_iter().flatten().flat_map(each).collect()
 }
 
 /// A run's record of these labels; none without any cluster.

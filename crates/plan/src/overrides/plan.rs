@@ -3,8 +3,6 @@
 //! The new snapshot is created before the old one loses its label, so that there is a latest snapshot at any time. If
 //! two are labelled, the one with the higher index counts.
 
-use windlass_api::collections::StableSort;
-
 /// Number of snapshots kept per override.
 pub(crate) const HISTORY: usize = 10;
 
@@ -74,7 +72,7 @@ pub fn plan(fate: Fate, facts: &[Facts]) -> Plan {
     let mut oldest: Vec<usize> = (0..facts.len())
         .filter(|at| !facts[*at].in_use && Some(*at) != current)
         .collect();
-    oldest.stable_sort_by_key(|at| facts[*at].index);
+    oldest.sort_by_key(|at| facts[*at].index);
     oldest.truncate(facts.len().saturating_sub(limit));
     plan.expired = oldest;
     for (at, fact) in facts.iter().enumerate() {

@@ -10,7 +10,6 @@ use std::sync::Arc;
 
 use kube_core::ResourceExt;
 use windlass_api::binding::BindingSpec;
-use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::NamespacedName;
 use windlass_api::scoped::Binding;
@@ -150,9 +149,9 @@ impl Resolved {
     ) -> Self {
         let by_name =
             |a: &Arc<MemberCluster>, b: &Arc<MemberCluster>| a.metadata.name.cmp(&b.metadata.name);
-        clusters.stable_sort_by(by_name);
-        current.stable_sort_by_key(Version::precedence);
-        pending.stable_sort_by_key(|pending| pending.version.precedence());
+        clusters.sort_by(by_name);
+        current.sort_by_cached_key(Version::precedence);
+        pending.sort_by_key(|pending| pending.version.precedence());
         let known = current
             .iter()
             .cloned()
@@ -169,7 +168,7 @@ impl Resolved {
             placement: Some(placement),
             current,
             known,
-            with_values: with_values.collect_map(),
+            with_values: with_values.collect(),
             clusters,
             pending,
             ..Self::default()
@@ -207,7 +206,7 @@ impl Resolved {
                 PendingOverrideFallback::Named(version) => Some(version),
                 PendingOverrideFallback::Nothing | PendingOverrideFallback::Waits => None,
             }));
-            named.stable_sort_by_key(|version| version.precedence());
+            named.sort_by_key(|version| version.precedence());
         }
         Lists::from_versions(named)
     }

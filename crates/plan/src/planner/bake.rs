@@ -20,7 +20,6 @@ use std::collections::{BTreeSet, HashMap, HashSet};
 
 use jiff::{SignedDuration, Timestamp};
 use windlass_api::binding::Progress;
-use windlass_api::collections::StableSort;
 use windlass_api::text;
 use windlass_rollout::RollingPlan;
 use windlass_rollout::run::MAX_BAKE_TIME;
@@ -121,7 +120,7 @@ fn record_one_canary<'a>(context: &'a PlanContext<'a>, clusters: &[BakeCandidate
         let counts = has_copy && !it.is_updated && !unreachable.contains(&it.cluster.name);
         counts.then_some((it.cluster, it.next?, first_batch_role(it.cluster)))
     }));
-    changed.stable_sort_by_key(|(.., role)| *role == BakeRole::Repair);
+    changed.sort_by_key(|(.., role)| *role == BakeRole::Repair);
     let first = changed
         .iter()
         .find(|(cluster, next, _)| comparison.must_bake(cluster, next));

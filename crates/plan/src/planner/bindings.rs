@@ -7,7 +7,6 @@ use jiff::Timestamp;
 use kube_core::ResourceExt;
 use windlass_api::Time;
 use windlass_api::binding::BindingSpec;
-use windlass_api::collections::CollectMap;
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::{ApplyStrategy, RolloutStrategy};
 use windlass_api::scoped::Binding;
@@ -48,7 +47,7 @@ impl BindingPlan {
             .replace
             .iter()
             .map(|binding| (binding.name_any(), binding))
-            .collect_map();
+            .collect();
         let deleted: BTreeSet<String> = self.delete.iter().map(|b| b.name_any()).collect();
         let changed = |live: &Arc<Binding>| {
             let name = live.name_any();

@@ -30,7 +30,6 @@ mod tests;
 use std::collections::BTreeMap;
 
 use windlass_api::class::class_of;
-use windlass_api::collections::CollectMap;
 use windlass_api::division::{DEFAULT_PATH, Share, Shares, workload_key};
 use windlass_api::gitops::LASTING_HINT;
 use windlass_api::registry::keys::{CLASS, DIVIDE_REPLICAS};
@@ -276,7 +275,7 @@ impl<'a> ReplicaDivision<'a> {
             });
             next.push(
                 kept.map(|(key, share)| (key.clone(), share.clone()))
-                    .collect_map(),
+                    .collect(),
             );
         }
         let mut stored = parties.iter().filter_map(|party| party.stored);

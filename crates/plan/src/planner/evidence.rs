@@ -5,7 +5,6 @@
 
 use std::cell::OnceCell;
 
-use windlass_api::collections::StableSort;
 use windlass_api::scoped::UpdateRun;
 use windlass_objects::Cluster;
 use windlass_status::assignment::Assignment;
@@ -48,7 +47,7 @@ impl<'a> LoadedVersion<'a> {
                 None => gone.push(current.find(|it| Some(it.parent()) == parent_of_named(&key))),
             }
         }
-        overrides.stable_sort_by_key(OverrideVersion::precedence);
+        overrides.sort_by_cached_key(OverrideVersion::precedence);
         let groups = observed.groups.iter().map(|(_, it)| it);
         let same = groups.filter(|it| it.hash().is_some_and(|it| version.has_resources(it)));
         let is_latest = version.has_resources(&context.latest.hash);
@@ -103,7 +102,7 @@ impl<'a> LoadedVersion<'a> {
         let all = own.chain(others.filter(|it| !observed.decides_about(&it.key())));
         let mut all =
             Vec::from_iter(all.filter(|it| it.as_override().matches(Cluster { name, labels })));
-        all.stable_sort_by_key(|it| it.precedence());
+        all.sort_by_key(|it| it.precedence());
         let lists = Lists::from_versions(all);
         let mut assignment =
             Assignment::new(snapshot, lists.as_snapshots(), self.version.apply.as_ref());

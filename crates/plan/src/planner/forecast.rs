@@ -12,7 +12,6 @@ use jiff::Timestamp;
 use kube_core::ResourceExt;
 use serde::Serialize;
 use windlass_api::class::{GateReason, class_of};
-use windlass_api::collections::StableSort;
 use windlass_api::registry::keys::{LEDGER, REBALANCE};
 use windlass_api::scoped::Binding;
 use windlass_api::{Time, names, text};
@@ -315,7 +314,7 @@ impl Settled {
                 clusters.push(next.spec.target_cluster.clone());
             }
         }
-        clusters.stable_sort_by(|a, b| text::natural_order(a, b));
+        clusters.sort_by(|a, b| text::natural_order(a, b));
         index.map(|index| NewClusters { clusters, index })
     }
 }
@@ -339,7 +338,7 @@ fn dependency_waits(held: &BlockingGates) -> Vec<Waiting> {
         all.entry(waits.clone()).or_default().push(cluster.clone());
     }
     let group = |(waits, mut clusters): (String, Vec<String>)| {
-        clusters.stable_sort_by(|a, b| text::natural_order(a, b));
+        clusters.sort_by(|a, b| text::natural_order(a, b));
         Waiting { clusters, waits }
     };
     all.into_iter().map(group).collect()

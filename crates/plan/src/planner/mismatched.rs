@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kube_core::ResourceExt;
 use windlass_api::binding::BindingState;
-use windlass_api::collections::CollectMap;
 use windlass_api::conditions::Stage;
 use windlass_api::decisions::Pause;
 use windlass_api::member::MemberCluster;
@@ -40,7 +39,7 @@ pub fn pauses(observed: &ObservedState) -> BTreeMap<&str, Pause> {
         let pause = mismatch::of_policy(&observed.placement, policy, cluster)?;
         Some((name, pause))
     });
-    paused.collect_map()
+    paused.collect()
 }
 
 /// Names the clusters, with the first one's labels and its command. None if there is no such cluster.

@@ -6,7 +6,6 @@ use std::sync::Arc;
 use k8s_openapi::ByteString;
 use kube_core::ResourceExt;
 use serde_json::json;
-use windlass_api::collections::StableSort;
 use windlass_api::conditions::{Reason, Status};
 use windlass_api::placement::PlacementPolicy;
 use windlass_api::registry::condition_types::SCHEDULED;
@@ -55,7 +54,7 @@ pub fn plan(observed: &ObservedState) -> PolicyPlan {
         .iter()
         .filter_map(|snapshot| Some((policy_index(snapshot)?, snapshot)))
         .collect();
-    known.stable_sort_by_key(|(index, _)| *index);
+    known.sort_by_key(|(index, _)| *index);
     let mut plan = PolicyPlan::default();
     let current = known
         .last()

@@ -14,7 +14,6 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use windlass_api::binding::BindingState;
-use windlass_api::collections::StableSort;
 use windlass_api::gitops::LASTING_HINT;
 use windlass_api::registry::keys;
 use windlass_api::scoped::{Binding, Placement};
@@ -124,7 +123,7 @@ impl Protected {
         selection.manifests.extend(missing);
         selection
             .manifests
-            .stable_sort_by_key(|manifest| order::key(&manifest.id));
+            .sort_by_cached_key(|manifest| order::key(&manifest.id));
         selection.hash = hash_of(&selection.manifests);
         selection.idle.push(kept.clone());
         Self {

@@ -10,7 +10,6 @@ use jiff::Timestamp;
 use kube_core::ResourceExt;
 use windlass_aggregator::StatusForm;
 use windlass_api::ObjectKey;
-use windlass_api::collections::StableSort;
 use windlass_api::conditions::{EvictionCondition, RunCondition};
 use windlass_api::eviction::{
     ClusterResourcePlacementDisruptionBudget as Budget,
@@ -167,7 +166,7 @@ fn add_snapshots_of_runs(
 #[must_use]
 pub fn unfinished_runs(mut runs: Vec<Arc<UpdateRun>>) -> Vec<Arc<UpdateRun>> {
     runs.retain(|run| run.metadata.deletion_timestamp.is_none() && !is_over(run));
-    runs.stable_sort_by_key(|run| run.name_any());
+    runs.sort_by_key(|run| run.name_any());
     runs
 }
 

@@ -4,7 +4,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use kube_core::ResourceExt;
-use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::decisions::Pause;
 use windlass_api::registry::keys;
 use windlass_api::scoped::Binding;
@@ -99,7 +98,7 @@ fn bindings_being_removed(observed: &ObservedState) -> Vec<&Binding> {
     let members = observed.clusters.iter();
     let members: BTreeMap<_, _> = members
         .filter_map(|member| Some((member.metadata.name.as_ref()?, member)))
-        .collect_map();
+        .collect();
     let deletes = |binding: &&Binding| {
         let cluster = &binding.spec.target_cluster;
         let member = members.get(cluster);
@@ -149,7 +148,7 @@ fn unreachable_message(cluster: &str) -> String {
 
 fn format_cluster_waits(waits: &BTreeMap<&str, String>) -> String {
     let mut waits: Vec<_> = waits.iter().collect();
-    waits.stable_sort_by_key(|(cluster, _)| text::natural(cluster));
+    waits.sort_by_cached_key(|(cluster, _)| text::natural(cluster));
     let explained = waits.iter().take(EXPLAINED);
     let explained = explained.map(|(cluster, wait)| format!("{cluster} ({wait})"));
     let named = waits

@@ -7,7 +7,6 @@ use std::sync::Arc;
 
 use kube_core::ResourceExt;
 use serde_json::json;
-use windlass_api::collections::StableSort;
 use windlass_api::registry::keys;
 use windlass_api::scoped::{Binding, Snapshot, SnapshotMeta};
 use windlass_api::version::VersionName;
@@ -191,7 +190,7 @@ fn expired_snapshots(
             .iter()
             .any(|it| it.version.index == index)
     };
-    old.stable_sort_by_key(|(index, group)| {
+    old.sort_by_cached_key(|(index, group)| {
         (was_rolled_out(group) || is_in_ledger(**index), **index)
     });
     old.into_iter()

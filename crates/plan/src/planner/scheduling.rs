@@ -6,7 +6,6 @@ use std::sync::Arc;
 
 use kube_core::ResourceExt;
 use windlass_api::binding::BindingState;
-use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::labels::CORDON_KEY;
 use windlass_api::placement::{PlacementPolicy, PlacementType};
 use windlass_api::scoped::Binding;
@@ -61,10 +60,7 @@ pub(crate) fn set_roles_from_schedule(
     selected: &[ClusterDecision],
     clusters: &mut ClusterPlans<'_>,
 ) {
-    let decisions: BTreeMap<&str, _> = selected
-        .iter()
-        .map(|it| (&*it.cluster_name, it))
-        .collect_map();
+    let decisions: BTreeMap<&str, _> = selected.iter().map(|it| (&*it.cluster_name, it)).collect();
     let dismissed = mismatched::dismissed(context.observed);
     for duplicate in clusters.partition_duplicates().1 {
         duplicate.role = RoleInPlacement::Removed;
@@ -537,7 +533,7 @@ fn select_follower_copies(selected: &mut Vec<ClusterDecision>, followers: &[Foll
             ..follower.binding.spec.cluster_decision.clone()
         });
     }
-    selected.stable_sort_by(|a, b| a.cluster_name.cmp(&b.cluster_name));
+    selected.sort_by(|a, b| a.cluster_name.cmp(&b.cluster_name));
 }
 
 /// Clusters that the policy has selected but that no longer have a binding, although nobody gave them up: somebody

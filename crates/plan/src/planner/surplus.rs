@@ -13,7 +13,6 @@ use std::collections::BTreeMap;
 
 use jiff::SignedDuration;
 use windlass_api::binding::BindingState;
-use windlass_api::collections::CollectMap;
 use windlass_api::scoped::Binding;
 use windlass_api::text;
 use windlass_objects::data::{AffectedVolumes, DataRecord};
@@ -173,7 +172,7 @@ pub(super) fn resolve(
     all.sort_unstable_by_key(|it| Reverse(it.rank));
     let last = all.iter().take(staying).next_back()?.rank;
     let by_cluster: BTreeMap<&str, &Contender<'_>> =
-        all.iter().map(|it| (it.cluster, it)).collect_map();
+        all.iter().map(|it| (it.cluster, it)).collect();
     for binding in existing {
         if let Some(it) = by_cluster.get(binding.cluster) {
             // The edit that removes one of the copies must not move the other one.

@@ -9,7 +9,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use kube_core::ResourceExt;
 use windlass_api::binding::RunningVersion;
-use windlass_api::collections::StableSort;
 use windlass_api::names::{master_snapshot, master_snapshot_index};
 use windlass_api::placement::{ImageSet, VersionStatus};
 use windlass_api::raw::stored_size;
@@ -81,7 +80,7 @@ impl VersionTally {
         let mut known: BTreeMap<&str, &ImageSet> = BTreeMap::new();
         known.extend(stored.chain(delivered).map(|it| (&*it.id, it)));
         let mut uses = Vec::from_iter(std::mem::take(&mut self.uses));
-        uses.stable_sort_by_key(|(_, clusters)| Reverse(*clusters));
+        uses.sort_by_cached_key(|(_, clusters)| Reverse(*clusters));
         let mut room = ROOM;
         for ((index, id), clusters) in uses {
             let set = id.and_then(|it| known.get(&*it).copied());
@@ -115,7 +114,7 @@ pub(super) fn versions_after(observed: &ObservedState, plan: &PlacementPlan) -> 
     }
     let complete = |mut version: VersionStatus| {
         version.name = name_of(observed, plan, version.index);
-        version.image_sets.stable_sort_by(|a, b| a.id.cmp(&b.id));
+        version.image_sets.sort_by(|a, b| a.id.cmp(&b.id));
         version
     };
     tally.versions.into_values().map(complete).collect()

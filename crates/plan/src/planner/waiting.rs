@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 use std::sync::Arc;
 
 use windlass_api::binding::Progress;
-use windlass_api::collections::CollectMap;
 use windlass_api::conditions::{Stage, Status, placement_deleting};
 use windlass_api::registry::reasons;
 use windlass_api::scoped::{Binding, Placement, Scope};
@@ -37,7 +36,7 @@ pub fn waiting(placement: &Placement, bindings: &[Arc<Binding>]) -> NewCondition
                 wait_reason(binding).unwrap_or(REMOVING),
             )
         })
-        .collect_map();
+        .collect();
     let named = waits
         .iter()
         .map(|(cluster, reason)| format!("{cluster} ({reason})"));

@@ -13,7 +13,6 @@ use std::collections::BTreeSet;
 use std::sync::Arc;
 
 use serde_json::Value;
-use windlass_api::collections::StableSort;
 use windlass_api::division::DEFAULT_PATH;
 use windlass_api::placement::ResourceSelectorTerm;
 use windlass_api::registry::keys;
@@ -128,7 +127,7 @@ impl RequiredSecrets {
                 ));
             }
         }
-        selected.stable_sort_by_key(|it| order::key(&it.id));
+        selected.sort_by_cached_key(|it| order::key(&it.id));
         notes
     }
 

@@ -4,7 +4,6 @@
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, OwnerReference};
 use kube_core::GroupVersionKind;
 use serde_json::Value;
-use windlass_api::collections::CollectMap;
 use windlass_migrate::snapshot::Edition;
 use windlass_objects::ObjectId;
 use windlass_objects::manifest::is_own;
@@ -66,7 +65,7 @@ fn meta_of(id: &ObjectId<'_>, manifest: &Value) -> ObjectMeta {
             labels
                 .iter()
                 .map(|(key, value)| (key.clone(), value.as_str().unwrap_or_default().to_owned()))
-                .collect_map()
+                .collect()
         }),
         owner_references: owners.map(|owners| vec![OwnerReference::default(); owners.len()]),
         ..ObjectMeta::default()

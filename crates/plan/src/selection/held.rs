@@ -17,7 +17,6 @@ use std::sync::Arc;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, Time};
 use kube_core::{GroupVersionKind, ResourceExt};
 use serde_json::json;
-use windlass_api::collections::CollectMap;
 use windlass_api::gitops::LASTING_HINT;
 use windlass_api::placement::{ResourceIdentifier, SelectionScope};
 use windlass_api::registry::keys;
@@ -232,7 +231,7 @@ pub(super) fn labels_of(manifest: &Manifest) -> BTreeMap<String, String> {
     let labels = labels.into_iter().flatten();
     labels
         .filter_map(|(key, value)| Some((key.clone(), value.as_str()?.to_owned())))
-        .collect_map()
+        .collect()
 }
 
 /// Whether a CRD may define the kind of an object.

@@ -20,7 +20,6 @@ use std::sync::Arc;
 use k8s_openapi::apimachinery::pkg::apis::meta::v1::{ObjectMeta, Time};
 use kube_core::ResourceExt;
 use serde_json::json;
-use windlass_api::collections::CollectMap;
 use windlass_api::gitops::remove_tracking_marks;
 use windlass_api::placement::{
     ApplyStrategy, EnvelopeIdentifier, EnvelopeType, ReportBackStrategy,
@@ -417,10 +416,7 @@ fn labels_of(desired: &DesiredWorks, group: &Group) -> BTreeMap<String, String> 
             pairs.push((labels::ENVELOPE_NAMESPACE, namespace.clone()));
         }
     }
-    pairs
-        .into_iter()
-        .map(|(k, v)| (k.to_owned(), v))
-        .collect_map()
+    pairs.into_iter().map(|(k, v)| (k.to_owned(), v)).collect()
 }
 
 /// The value of [`keys::OBJECTS`].
@@ -467,7 +463,7 @@ fn annotations_of(
     ]
     .into_iter()
     .map(|(k, v)| (k.to_owned(), v))
-    .collect_map()
+    .collect()
 }
 
 #[cfg(test)]

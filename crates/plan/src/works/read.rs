@@ -18,7 +18,6 @@
 //! Applied False counts as not reported if the only reason is that the agent is still preparing.
 
 use windlass_api::binding::{BindingStatus, Progress};
-use windlass_api::collections::StableSort;
 use windlass_api::conditions::{ManifestReason, Stage, Status};
 use windlass_api::placement::{
     DiffedResourcePlacement, DriftedResourcePlacement, EnvelopeIdentifier, FailedResourcePlacement,
@@ -249,8 +248,7 @@ impl Reading {
         self.failed
             .retain(|failed| failed.condition.type_ == progress.stage().as_str());
         self.failed.extend(refused);
-        self.failed
-            .stable_sort_by(|a, b| a.identifier.cmp(&b.identifier));
+        self.failed.sort_by(|a, b| a.identifier.cmp(&b.identifier));
         self.failed.truncate(LIMIT);
         let message = first_failure_message(&self.failed, String::new(), what);
         self.reached = Reached::new(progress, message);
@@ -263,8 +261,7 @@ impl Reading {
         self.failed
             .retain(|old| objects.iter().all(|new| new.identifier != old.identifier));
         self.failed.extend(objects);
-        self.failed
-            .stable_sort_by(|a, b| a.identifier.cmp(&b.identifier));
+        self.failed.sort_by(|a, b| a.identifier.cmp(&b.identifier));
         self.failed.truncate(LIMIT);
         self.reached.progress = Progress::Applied;
         self.reached.message = first_failure_message(&self.failed, String::new(), "available");
@@ -423,7 +420,7 @@ fn collect_sorted_by_object<T>(
             }
         }
     }
-    found.stable_sort_by(|a, b| a.0.cmp(&b.0));
+    found.sort_by(|a, b| a.0.cmp(&b.0));
     found.into_iter().map(|(_, made)| made).collect()
 }
 

@@ -13,7 +13,6 @@ use std::sync::Arc;
 
 use kube_core::ResourceExt;
 use serde_json::json;
-use windlass_api::collections::StableSort;
 use windlass_api::conditions::{ManifestReason, Stage};
 use windlass_api::pull::{ManifestCondition, Work};
 use windlass_api::registry::keys;
@@ -144,7 +143,7 @@ pub fn with(
             .map(|m| m.id.any_version())
             .zip(0..)
             .collect();
-        group.stable_sort_by_key(|manifest| {
+        group.sort_by_cached_key(|manifest| {
             places
                 .get(&manifest.id.any_version())
                 .copied()
@@ -339,8 +338,8 @@ pub fn holdings(works: &DesiredWorks) -> VolumeInventory {
         all.claims
             .extend(declared_data(manifest).into_iter().filter(is_volume));
     }
-    all.holders.stable_sort_by(|a, b| a.id.cmp(&b.id));
-    all.claims.stable_sort_by(ManifestId::cmp);
+    all.holders.sort_by(|a, b| a.id.cmp(&b.id));
+    all.claims.sort_by(ManifestId::cmp);
     all
 }
 

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use kube::ResourceExt;
 use serde::Serialize;
-use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::DeletePropagationPolicy;
 use windlass_api::scoped::Binding;
@@ -74,13 +73,13 @@ pub(super) fn preview_deletion(live: &HubState, now: jiff::Timestamp) -> Option<
         .clusters
         .iter()
         .filter_map(|member| Some((member.metadata.name.as_deref()?, &**member)))
-        .collect_map();
+        .collect();
     let bindings = live.picture.bindings.iter();
     let mut clusters: Vec<Leaving> = bindings
         .map(|binding| preview_cluster_removal(live, &members, binding))
         .collect();
 
-    clusters.stable_sort_by_key(|leaving| text::natural(&leaving.name));
+    clusters.sort_by_cached_key(|leaving| text::natural(&leaving.name));
     let ours = [labels::PLACEMENT_FINALIZER, labels::SCHEDULER_FINALIZER];
     let foreign = placement.finalizers().iter();
     let foreign = foreign.filter(|finalizer| !ours.contains(&finalizer.as_str()));

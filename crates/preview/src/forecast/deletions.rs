@@ -18,7 +18,6 @@ use std::sync::Arc;
 
 use serde::Serialize;
 use windlass_api::ObjectKey;
-use windlass_api::collections::StableSort;
 use windlass_api::placement::ResourceIdentifier;
 use windlass_api::scoped::Placement;
 use windlass_objects::deletion::facts::{DeletionFacts, HubFacts, SurveyFacts};
@@ -209,7 +208,7 @@ fn decide_deletions(
         clusters: clusters.into_iter().cloned().collect(),
     });
     let mut all: Vec<Deletion> = entries.collect();
-    all.stable_sort_by_key(|Deletion { effect, .. }| {
+    all.sort_by_key(|Deletion { effect, .. }| {
         let deletes = matches!(effect.action, Action::Delete | Action::Recreate);
         (!deletes, effect.action, !effect.holds_data)
     });

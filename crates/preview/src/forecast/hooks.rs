@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use serde::Serialize;
-use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::scoped::Binding;
 use windlass_objects::hooks::{Hook, HookEvent, HookPhase, HookTrigger};
 use windlass_objects::manifest::Manifest;
@@ -55,9 +54,8 @@ pub fn preview_hooks(live: &HubState) -> Vec<HookGroup> {
     let wanted = BTreeSet::from_iter(wanted.map(|it| it.cluster_name.as_str()));
     let bound =
         selected(&observed.bindings).filter(|it| !it.spec.resource_snapshot_name.is_empty());
-    let bound: BTreeMap<&str, &Binding> = bound
-        .map(|it| (&*it.spec.target_cluster, &**it))
-        .collect_map();
+    let bound: BTreeMap<&str, &Binding> =
+        bound.map(|it| (&*it.spec.target_cluster, &**it)).collect();
     let is_protected = is_protected(&observed.placement);
     let runs_delete_hooks = !skips_delete_hooks(&observed.placement)
         && !(is_deleted && (wants_abandon(observed.strategy()) || is_protected));
@@ -107,7 +105,7 @@ fn hook_steps(manifests: &[Arc<Manifest>], event: HookEvent) -> Vec<HookStep> {
             .iter()
             .filter_map(|it| Some((Hook::from_manifest(it)?, &it.id))),
     );
-    hooks.stable_sort_by_key(|(hook, id)| hook.sort_key(id));
+    hooks.sort_by_cached_key(|(hook, id)| hook.sort_key(id));
     let mut steps = Vec::new();
     for at in [HookPhase::Pre, HookPhase::Post].map(|phase| HookTrigger::new(phase, event)) {
         let due = hooks.iter().filter(|(hook, _)| hook.is_due(at));

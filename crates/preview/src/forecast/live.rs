@@ -8,7 +8,6 @@ use kube::{Api, Client, ResourceExt};
 use tokio::sync::Notify;
 use windlass_api::ObjectKey;
 use windlass_api::addon::Addon;
-use windlass_api::collections::StableSort;
 use windlass_api::names::master_snapshot;
 use windlass_api::scoped::{Placement, UpdateRun};
 use windlass_api::status_copy::ClusterResourcePlacementStatus;
@@ -340,7 +339,7 @@ pub async fn left_out(
             .await
             .map_err(failed)?,
     );
-    all.stable_sort_by(Ord::cmp);
+    all.sort_by(Ord::cmp);
     Ok(all)
 }
 

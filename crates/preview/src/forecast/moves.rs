@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use kube::Client;
 use serde::Serialize;
-use windlass_api::collections::StableSort;
 use windlass_api::moves::{MoveReason, Route};
 use windlass_api::scoped::Binding;
 use windlass_api::text;
@@ -114,7 +113,7 @@ pub(super) fn replica_changes(
     }
     let sorted = |(workload, counts): (String, BTreeMap<&String, Count>)| {
         let mut clusters: Vec<Count> = counts.into_values().collect();
-        clusters.stable_sort_by(|a, b| text::natural_order(&a.name, &b.name));
+        clusters.sort_by(|a, b| text::natural_order(&a.name, &b.name));
         Replicas { workload, clusters }
     };
     all.into_iter().map(sorted).collect()

@@ -6,7 +6,6 @@ use std::sync::Arc;
 
 use kube::ResourceExt;
 use windlass_api::binding::BindingSpec;
-use windlass_api::collections::CollectMap;
 use windlass_api::scoped::Binding;
 use windlass_api::values;
 use windlass_migrate::snapshot::ResourceHashes;
@@ -39,7 +38,7 @@ pub(super) fn render_inputs(live: &HubState) -> RenderInputsByCluster<'_> {
     let clusters = live.picture.clusters.iter();
     clusters
         .map(|cluster| (cluster.name_any(), values::labels_and_values(cluster)))
-        .collect_map()
+        .collect()
 }
 
 /// Renders the manifests for each selected cluster.
@@ -102,7 +101,7 @@ pub fn override_names(live: &HubState) -> BTreeMap<String, Vec<String>> {
         Some((cluster.clone(), names))
     };
     let clusters = goal.schedule.selected.iter().map(|it| &it.cluster_name);
-    clusters.filter_map(names_for).collect_map()
+    clusters.filter_map(names_for).collect()
 }
 
 /// Groups the selected clusters by their rendered manifests. Groups are ordered by their first cluster.

@@ -7,7 +7,6 @@ use jiff::Timestamp;
 use kube::ResourceExt;
 use serde::Serialize;
 use windlass_api::class::{GateCondition, class_of};
-use windlass_api::collections::StableSort;
 use windlass_api::health::unhealthy_state;
 use windlass_api::member::MemberCluster;
 use windlass_api::moves::MoveCondition;
@@ -190,7 +189,7 @@ impl Outage {
         };
         let serving = bindings.iter().filter(serves);
         let mut names: Vec<_> = serving.map(|it| it.spec.target_cluster.clone()).collect();
-        names.stable_sort_by(|a, b| text::natural_order(a, b));
+        names.sort_by(|a, b| text::natural_order(a, b));
         names
     }
 }

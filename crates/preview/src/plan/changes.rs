@@ -8,7 +8,6 @@ use kube::Client;
 use serde::Serialize;
 use serde_json::Value;
 use similar::TextDiff;
-use windlass_api::collections::CollectMap;
 use windlass_api::placement::ResourceIdentifier;
 use windlass_api::text;
 use windlass_frontend::Failure;
@@ -84,7 +83,7 @@ pub(super) fn with_takeovers<'a>(
 ) -> Vec<ClusterChangeGroup> {
     let existing: BTreeMap<_, _> = effects
         .map(|it| (&it.cluster, it.existing.as_ref()))
-        .collect_map();
+        .collect();
     let mut all = Vec::new();
     for group in groups {
         let adds = group

@@ -10,7 +10,6 @@ use kube::core::DynamicObject;
 use kube::{Api, Client, ResourceExt};
 use serde_json::{Value, json};
 use windlass_api::addon::{self, Addon, AddonRepository};
-use windlass_api::collections::StableSort;
 use windlass_api::registry::keys;
 use windlass_api::scoped::{Placement, Scope};
 use windlass_api::{CLUSTER_GROUP, ObjectKey, PLACEMENT_GROUP, STORAGE_VERSION, crd};
@@ -203,7 +202,7 @@ impl ProposedFiles {
         concerned.extend(self.rendered.iter().cloned());
         concerned.retain(|it| !keys.contains(it));
         keys.extend(concerned.iter().cloned());
-        keys.stable_sort_by_key(|it| Some(it) != first);
+        keys.sort_by_cached_key(|it| Some(it) != first);
         if keys.len() > MAX_PLACEMENTS {
             return Err(format!(
                 "the files may change {} placements; name one of them: windlass plan NAME -f FILE",

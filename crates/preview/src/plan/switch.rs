@@ -6,7 +6,6 @@ use std::collections::BTreeSet;
 use futures::StreamExt;
 use kube::Client;
 use serde::Serialize;
-use windlass_api::collections::StableSort;
 use windlass_api::placement::PatchDetail;
 use windlass_api::text::{count, some_of};
 use windlass_frontend::Failure;
@@ -291,7 +290,7 @@ pub(super) fn summary(title: &str, switches: &[ClusterSwitchEffect]) -> String {
         rows.map(|it| (&switch.cluster, it))
     });
     let mut all = groups::group(each);
-    all.stable_sort_by_key(|it| it.news.is_routine);
+    all.sort_by_key(|it| it.news.is_routine);
     let urgent = all.iter().filter(|it| !it.news.is_routine).count();
     let (shown, hidden) = all.split_at(all.len().min(urgent + ROUTINE_ROWS));
     let mut rows = vec![cells(["CLUSTERS", "OBJECT", "ACTION", "DETAILS"])];

@@ -11,7 +11,6 @@ use serde::Serialize;
 use tokio::sync::{Mutex, OnceCell};
 use windlass_api::ObjectKey;
 use windlass_api::class::{PlacementClass, class_of};
-use windlass_api::collections::StableSort;
 use windlass_api::member::MemberCluster;
 use windlass_api::moves::MoveState;
 use windlass_api::scoped::{Binding, Placement, Scope};
@@ -131,7 +130,7 @@ impl WhatIf {
             placements.extend(end.map(|it| it.effect));
             warnings.extend(unread);
         }
-        placements.stable_sort_by_key(|effect| by_key(&effect_placement_key(effect)));
+        placements.sort_by_cached_key(|effect| by_key(&effect_placement_key(effect)));
         let (brake, lost) = (
             survey.outage.brake(),
             placements.iter().filter(|it| it.copies.is_empty()),

@@ -3,7 +3,6 @@
 use std::collections::BTreeSet;
 
 use jiff::Timestamp;
-use windlass_api::collections::StableSort;
 use windlass_api::conditions::{RunCondition, RunReason, Status};
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::run::{ClusterStatus, MembershipChanges, OnExceeded, RunState, UpdateRunStatus};
@@ -383,7 +382,7 @@ fn success_summary(status: &UpdateRunStatus) -> String {
 
 fn stuck_clusters_message(found: &StageReconcileResult) -> String {
     let mut stuck: Vec<_> = found.stuck.iter().collect();
-    stuck.stable_sort_by_key(|(cluster, _)| text::natural(cluster));
+    stuck.sort_by_cached_key(|(cluster, _)| text::natural(cluster));
     let named = stuck.into_iter().take(NAMED);
     let mut parts: Vec<String> = named
         .map(|(cluster, why)| format!("{cluster} ({why})"))

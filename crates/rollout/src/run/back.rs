@@ -5,7 +5,6 @@
 use std::collections::BTreeMap;
 
 use windlass_api::binding::BindingSpec;
-use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::conditions::{RunCondition, RunReason, Status};
 use windlass_api::run::{
     ClusterStatus, FailureKind, FailureThreshold, StageStatus, UpdateRunStatus,
@@ -118,7 +117,7 @@ impl<'a> RollbackDirection<'a> {
         let moved = clusters.filter(|cluster| cluster.previous.is_some());
         Self {
             reconcile,
-            there: moved.map(|c| (c.cluster_name.as_str(), c)).collect_map(),
+            there: moved.map(|c| (c.cluster_name.as_str(), c)).collect(),
         }
     }
 
@@ -325,7 +324,7 @@ fn check_stages<'a>(
     for checked in all.iter_mut().filter(|it| it.found.under_way < under_way) {
         checked.limit = 0;
     }
-    all.stable_sort_by_key(|it| (it.found.failed.is_empty(), it.found.under_way == 0));
+    all.sort_by_key(|it| (it.found.failed.is_empty(), it.found.under_way == 0));
     all
 }
 

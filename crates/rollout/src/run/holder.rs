@@ -1,6 +1,5 @@
 //! Which run controls a placement. Two at the same time would undo each other's changes.
 
-use windlass_api::collections::StableSort;
 use windlass_api::conditions::{RunCondition, RunReason};
 use windlass_api::run::RunState;
 use windlass_api::scoped::UpdateRun;
@@ -45,7 +44,7 @@ fn competing_runs<'a>(runs: &[&'a UpdateRun]) -> Vec<&'a UpdateRun> {
         .filter(|run| has_started(run) || should_run(run))
         .collect();
     // A started run that is stopped yields only to a run with state Run.
-    open.stable_sort_by_key(|run| {
+    open.sort_by_cached_key(|run| {
         let created = run.metadata.creation_timestamp.as_ref().map(|time| time.0);
         let name = run.metadata.name.clone();
         (should_run(run), !has_started(run), created, name)

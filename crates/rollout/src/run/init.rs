@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use jiff::Timestamp;
-use windlass_api::collections::CollectMap;
 use windlass_api::conditions::{RunCondition, RunReason, Status};
 use windlass_api::placement::{ApplyStrategy, NamespacedName};
 use windlass_api::run::{
@@ -191,7 +190,7 @@ fn initial_status(view: &InitView<'_>) -> Result<UpdateRunStatus, String> {
     };
     let bindings = view.bindings.iter();
     let has = bindings.map(|binding| (binding.spec.target_cluster.as_str(), binding.spec));
-    if room::fits_in_one_object(view.run, &status, &has.collect_map()) {
+    if room::fits_in_one_object(view.run, &status, &has.collect()) {
         return Ok(status);
     }
     Err(format!(

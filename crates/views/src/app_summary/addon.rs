@@ -5,7 +5,6 @@ use kube_core::ResourceExt;
 use windlass_api::Condition;
 use windlass_api::addon::Addon;
 use windlass_api::class::GateReason;
-use windlass_api::collections::StableSort;
 use windlass_api::conditions::RunCondition;
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::scoped::Placement;
@@ -166,7 +165,7 @@ pub fn addon_list(addons: &[Addon], now: Timestamp) -> String {
         return "there are no Addons\n".to_owned();
     }
     let mut sorted = Vec::from_iter(addons);
-    sorted.stable_sort_by_key(|it| addon_badge(it).0);
+    sorted.sort_by_cached_key(|it| addon_badge(it).0);
     let mut rows = vec![addon_heading()];
     rows.extend(sorted.into_iter().map(|it| addon_row(it, now)));
     table_with_details(rows)

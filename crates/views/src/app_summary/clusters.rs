@@ -5,7 +5,6 @@ use std::collections::BTreeMap;
 use jiff::Timestamp;
 use windlass_aggregator::is_change_pending;
 use windlass_aggregator::reachable::mark_of;
-use windlass_api::collections::CollectMap;
 
 use super::{AppSummary, ClusterEvidence};
 use crate::groups::{self, Group, SharedText};
@@ -44,11 +43,7 @@ pub(super) fn table(
     now: Timestamp,
 ) -> AppSummary {
     let table = GroupTable {
-        by_name: overview
-            .clusters
-            .iter()
-            .map(|it| (it.name, it))
-            .collect_map(),
+        by_name: overview.clusters.iter().map(|it| (it.name, it)).collect(),
         evidence,
         pending_change: pending_change(overview.placement),
         now,

@@ -7,7 +7,6 @@ use kube_core::ResourceExt;
 use serde::{Serialize, Serializer};
 use windlass_api::ObjectKey;
 use windlass_api::class::GateReason;
-use windlass_api::collections::StableSort;
 use windlass_api::decisions::Pause;
 use windlass_api::member::MemberCluster;
 use windlass_api::placement::VersionStatus;
@@ -132,7 +131,7 @@ pub(super) fn on_cluster(
             .first()
             .map(|_| AppCopy::unlisted(AppIdentity::of_key(key), why))
     }));
-    all.stable_sort_by_key(|it| {
+    all.sort_by_cached_key(|it| {
         (
             it.state,
             it.message.is_empty(),

@@ -17,7 +17,6 @@ use serde::{Serialize, Serializer};
 use windlass_aggregator::readiness::State;
 use windlass_api::addon::Addon;
 use windlass_api::class::GateReason;
-use windlass_api::collections::StableSort;
 use windlass_api::registry::{condition_types, reasons};
 use windlass_api::{ObjectKey, text};
 use windlass_status::conditions::{find, is_true};
@@ -95,7 +94,7 @@ pub(super) fn find_unhealthy(
             add_addon(&mut all, addon, printed_message(addon, why));
         }
     }
-    all.stable_sort_by_key(|it| (it.state.0, text::natural(&it.app.key().to_string())));
+    all.sort_by_cached_key(|it| (it.state.0, text::natural(&it.app.key().to_string())));
     all
 }
 

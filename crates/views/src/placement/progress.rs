@@ -2,7 +2,6 @@
 
 use windlass_api::ObjectKey;
 use windlass_api::class::GateReason;
-use windlass_api::collections::StableSort;
 use windlass_api::conditions::Stage;
 use windlass_api::placement::PerClusterPlacementStatus;
 use windlass_api::scoped::Placement;
@@ -81,7 +80,7 @@ fn first_problem(placement: &Placement) -> String {
         .into_iter()
         .filter(|entry| cluster_summary_condition(entry).is_none_or(|shown| shown.status != "True"))
         .collect();
-    open.stable_sort_by_key(|entry| {
+    open.sort_by_cached_key(|entry| {
         let is_wrong =
             cluster_summary_condition(entry).is_some_and(|shown| shown.status == "False");
         (!is_wrong, entry.cluster_name.as_deref().map(natural))

@@ -1,7 +1,6 @@
 //! The table of a run's clusters, with a row for each group. Problems come first.
 
 use windlass_api::class::GateReason;
-use windlass_api::collections::StableSort;
 
 use super::view::Stage;
 use crate::groups::{self, Group, SharedText};
@@ -40,7 +39,7 @@ fn groups_of(stages: &[Stage]) -> Vec<Group<StageNews<'_>>> {
         message: None,
         ..*it
     });
-    all.stable_sort_by_key(|it| it.news.rank);
+    all.sort_by_key(|it| it.news.rank);
     all
 }
 

@@ -5,7 +5,6 @@ use std::fmt::Write;
 
 use jiff::Timestamp;
 use kube_core::Resource;
-use windlass_api::collections::StableSort;
 use windlass_api::run::TaskType;
 use windlass_api::scoped::{Scope, UpdateRun};
 use windlass_api::text;
@@ -359,7 +358,7 @@ fn format_clusters(stages: &[Stage], now: Timestamp, limit: Option<usize>) -> St
         return String::new();
     }
     if limit.is_some_and(|limit| limit < all.len()) {
-        all.stable_sort_by_key(|(_, cluster)| cluster.state.rank());
+        all.sort_by_key(|(_, cluster)| cluster.state.rank());
     }
     let head = cells(["CLUSTER", "STAGE", "STATE", "SINCE", "MESSAGE"]);
     let rows = all.into_iter().map(|(stage, cluster)| {

@@ -2,7 +2,6 @@
 
 use jiff::Timestamp;
 use serde::Serialize;
-use windlass_api::collections::StableSort;
 use windlass_api::conditions::{RunCondition, RunReason, Status};
 use windlass_api::decisions::{SkippableGate, by_user_suffix};
 use windlass_api::registry::{condition_types, keys};
@@ -242,7 +241,7 @@ pub fn with_checks<'a>(run: &UpdateRun, checks: impl IntoIterator<Item = &'a Met
     let measured = status.map(measured_stages).unwrap_or_default();
     let mut own = Vec::from_iter(checks);
     own.retain(|check| run.metadata.uid.as_ref() == Some(&check.spec.run_uid));
-    own.stable_sort_by_key(|check| &check.spec.check_name);
+    own.sort_by_key(|check| &check.spec.check_name);
     for stage in &mut view.stages {
         let applies = measured.iter().any(|it| it.stage_name == stage.name);
         let own = own.iter().filter(|it| it.spec.stage_name == stage.name);

@@ -4,7 +4,6 @@ use std::collections::BTreeMap;
 
 use jiff::Timestamp;
 use serde::Serialize;
-use windlass_api::collections::StableSort;
 use windlass_api::placement::VersionStatus;
 use windlass_api::{Time, text};
 
@@ -41,7 +40,7 @@ fn entries(running: &RunningByCluster) -> Vec<RunningGroup> {
             clusters: vec![cluster.clone()],
         }));
     }
-    all.stable_sort_by_key(|it| (it.version.index, it.state, text::natural(&it.clusters[0])));
+    all.sort_by_cached_key(|it| (it.version.index, it.state, text::natural(&it.clusters[0])));
     all
 }
 

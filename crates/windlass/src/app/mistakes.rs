@@ -8,7 +8,6 @@ use std::collections::BTreeSet;
 
 use serde_json::Value;
 use windlass_addons::manifests::crd_scopes;
-use windlass_api::collections::StableSort;
 use windlass_api::{PLACEMENT_GROUP, text};
 use windlass_files::located::{DocumentPosition, LocatedManifest};
 use windlass_files::outline::{FieldPath, FieldStep};
@@ -88,7 +87,7 @@ impl Mistakes {
             };
             FieldMistake::warning(path, why)
         }));
-        mistakes.stable_sort_by_key(|it| at.of_field(&it.path).line());
+        mistakes.sort_by_cached_key(|it| at.of_field(&it.path).line());
         let id = ObjectId::of(object).to_string();
         for mistake in mistakes {
             let why = match id.trim() {

@@ -3,7 +3,6 @@
 use std::path::PathBuf;
 
 use serde_json::{Map, Value, json};
-use windlass_api::collections::CollectMap;
 use windlass_api::names::HUB_NAMESPACE;
 use windlass_api::{addon, crd, labels, runtime};
 use windlass_frontend::{Failure, stdio};
@@ -196,7 +195,7 @@ fn convert_runtime(object: Value) -> ConvertedObject {
         let timeouts = TIMEOUTS
             .iter()
             .filter_map(|(theirs, ours)| Some(((*ours).to_owned(), settings.remove(*theirs)?)));
-        let timeouts: Map<String, Value> = timeouts.collect_map();
+        let timeouts: Map<String, Value> = timeouts.collect();
         if !timeouts.is_empty() {
             spec.insert("timeouts".to_owned(), timeouts.into());
         }

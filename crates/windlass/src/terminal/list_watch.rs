@@ -11,7 +11,6 @@ use kube::runtime::watcher::{self, Event};
 use kube::{Client, Resource};
 use serde::de::DeserializeOwned;
 use serde_json::Value;
-use windlass_api::collections::StableSort;
 use windlass_api::scoped::Scope;
 use windlass_api::{ObjectKey, text};
 use windlass_cluster::cache::once;
@@ -229,7 +228,7 @@ impl<'a> Printer<'a> {
         }
         if !std::mem::replace(&mut self.has_begun, true) {
             self.pending
-                .stable_sort_by_key(|row| text::natural(&row.name));
+                .sort_by_cached_key(|row| text::natural(&row.name));
         }
         let rows = std::mem::take(&mut self.pending).into_iter();
         match self.listing.output {

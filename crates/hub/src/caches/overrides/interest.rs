@@ -12,7 +12,6 @@ use std::sync::Arc;
 
 use parking_lot::Mutex;
 use windlass_api::ObjectKey;
-use windlass_api::collections::CollectMap;
 use windlass_cluster::{Cache, CacheOptions, Change, Index};
 use windlass_objects::{ObjectId, Override, Subject};
 use windlass_plan::overrides::resolved::placement_key;
@@ -135,7 +134,7 @@ impl Overrides {
             .flat_map(|subject| cache.by_index(BY_SUBJECT, &subject))
             .map(|found| (ObjectKey::of(&*found), found));
         // The map sorts the overrides by name and removes duplicates.
-        let found: BTreeMap<_, _> = found.collect_map();
+        let found: BTreeMap<_, _> = found.collect();
         found.into_values().collect()
     }
 }

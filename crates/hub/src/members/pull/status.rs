@@ -14,7 +14,6 @@ use std::time::Duration;
 
 use jiff::{SignedDuration, Timestamp};
 use k8s_openapi::apimachinery::pkg::api::resource::Quantity;
-use windlass_api::collections::CollectMap;
 use windlass_api::conditions::Status;
 use windlass_api::decisions::Pause;
 use windlass_api::member::LeftData;
@@ -400,7 +399,7 @@ fn copy_observations(next: &mut MemberClusterStatus, report: &InternalMemberClus
         properties
             .into_iter()
             .map(|(name, property)| (name, property.value))
-            .collect_map::<BTreeMap<_, _>>()
+            .collect::<BTreeMap<_, _>>()
     };
     let reported = reported_properties(report);
     if values(&next.properties) != values(&reported) {
@@ -421,7 +420,7 @@ fn has_usage_changed_enough(old: Option<&ResourceUsage>, new: Option<&ResourceUs
             .into_iter()
             .flatten()
             .filter_map(|(name, quantity)| Some((name.clone(), thousandths(quantity)?)))
-            .collect_map()
+            .collect()
     };
     let now = amounts(new.available.as_ref());
     old.capacity != new.capacity

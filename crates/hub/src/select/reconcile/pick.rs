@@ -6,7 +6,6 @@ use std::sync::Arc;
 use kube::ResourceExt;
 use kube::core::GroupVersionKind;
 use windlass_api::ObjectKey;
-use windlass_api::collections::StableSort;
 use windlass_api::placement::ResourceIdentifier;
 use windlass_cluster::discovery::KnownKind;
 use windlass_migrate::snapshot::Former;
@@ -219,7 +218,7 @@ impl SelectionAttempt<'_> {
     /// Returns the notes for the status, and everything that was omitted. The notes name omissions that a user would
     /// not expect, except objects that the clusters already have, which the message about held objects names.
     pub(in crate::select) fn into_notes_and_omissions(mut self) -> (Vec<String>, Vec<LeftOut>) {
-        self.left_out.stable_sort_by(Ord::cmp);
+        self.left_out.sort_by(Ord::cmp);
         self.left_out.dedup();
         let missed = self.left_out.iter().filter(|left_out| {
             (left_out.reason.is_surprising() || self.named.contains(&left_out.id))

@@ -6,7 +6,6 @@ use std::time::Duration;
 use k8s_openapi::api::core::v1::ServiceAccount;
 use kube::ResourceExt;
 use serde_json::{Value, json};
-use windlass_api::collections::CollectMap;
 use windlass_api::names::{AGENT, AGENTS_NAMESPACE};
 use windlass_api::registry::keys;
 use windlass_cluster::kubeconfig::Files;
@@ -69,7 +68,7 @@ impl HubAddress {
             is_own: endpoint.server == own.server,
             chosen: chosen
                 .filter_map(|(key, value)| Some((key, value?)))
-                .collect_map(),
+                .collect(),
             endpoint,
         })
     }
@@ -94,7 +93,7 @@ impl HubAddress {
         [keys::HUB_SERVER, keys::HUB_CERTIFICATE_AUTHORITY]
             .into_iter()
             .filter_map(earlier)
-            .collect_map()
+            .collect()
     }
 
     /// The agent's kubeconfig. It has none of the user's credentials.

@@ -17,7 +17,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use windlass_api::ObjectKey;
-use windlass_api::collections::StableSort;
 use windlass_api::names::snapshot_index;
 use windlass_api::scoped::Binding;
 use windlass_objects::ObjectId;
@@ -79,7 +78,7 @@ impl Resolved {
             version.parent_text()
         ));
         self.current.push(version);
-        self.current.stable_sort_by_key(Version::precedence);
+        self.current.sort_by_cached_key(Version::precedence);
     }
 
     /// Postpones changes to the clusters that still use a deleted override.

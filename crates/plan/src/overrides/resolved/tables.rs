@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use kube_core::ResourceExt;
 use windlass_api::ObjectKey;
-use windlass_api::collections::CollectMap;
 use windlass_api::member::MemberCluster;
 use windlass_api::registry::keys;
 use windlass_objects::cluster_rules::ClusterRules;
@@ -53,7 +52,7 @@ impl Resolved {
         let stored = masters().map(|it| (it.name_any(), cluster_rules_of(it)));
         Self {
             tables: SnapshotClusterRules {
-                stored: stored.collect_map(),
+                stored: stored.collect(),
                 selected,
             },
             ..self.with_placement_and_clusters(placement.clone(), clusters.to_vec())

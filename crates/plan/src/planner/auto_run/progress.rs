@@ -6,7 +6,6 @@ use std::sync::Arc;
 use jiff::Timestamp;
 use kube_core::ResourceExt;
 use windlass_api::ObjectKey;
-use windlass_api::collections::StableSort;
 use windlass_api::run::RunState;
 use windlass_api::scoped::UpdateRun;
 use windlass_rollout::run::{holder, is_initialized, is_over};
@@ -48,7 +47,7 @@ impl<'a> AutoRunProgress<'a> {
                 runs.push(Arc::clone(run));
             }
         }
-        runs.stable_sort_by_key(|run| {
+        runs.sort_by_cached_key(|run| {
             let written = write_order(run);
             let end = ended_at(run).unwrap_or(Timestamp::MAX);
             (end, run.creation_timestamp().map(|time| time.0), written)

@@ -4,7 +4,6 @@
 //! cluster shrinks only by what the stored counts have in excess, so the writes of one plan can succeed in any order.
 //! It also keeps the replicas that may serve, as far as those that do serve elsewhere don't cover the total.
 
-use windlass_api::collections::StableSort;
 use windlass_scheduler::division::{Quota, divide};
 
 /// How a cluster takes part.
@@ -296,7 +295,7 @@ fn scale_down_clusters<'a>(total: u32, seats: &mut [ClusterAllocation<'a>]) {
         .iter_mut()
         .filter(|it| it.excess_replicas() > 0)
         .collect();
-    givers.stable_sort_by_key(|seat| {
+    givers.sort_by_key(|seat| {
         let rank = match seat.role {
             DivisionRole::Outgoing { is_ill: true } => 0,
             DivisionRole::Outgoing { is_ill: false } => 1,

@@ -1,6 +1,5 @@
 //! The conditions of a placement that report its moves.
 
-use windlass_api::collections::StableSort;
 use windlass_api::conditions::Status;
 use windlass_api::moves::{MoveCondition, MoveState};
 use windlass_api::text;
@@ -42,7 +41,7 @@ impl MoveReport {
     ) -> Option<NewCondition<'static>> {
         let notes = self.notes.iter().filter(|(of, ..)| *of == condition);
         let mut notes: Vec<_> = notes.map(|(_, state, text)| (*state, text)).collect();
-        notes.stable_sort_by_key(|(state, _)| urgency(*state));
+        notes.sort_by_cached_key(|(state, _)| urgency(*state));
         notes.dedup();
         let (state, _) = *notes.first()?;
         let mut sentences: Vec<String> = notes.iter().take(NAMED).map(|it| it.1.clone()).collect();

@@ -8,7 +8,6 @@ use kube_core::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::binding::BindingState;
 use windlass_api::class::{AutoRun, dependencies_of};
-use windlass_api::collections::CollectMap;
 use windlass_api::registry::keys::{LEDGER, REBALANCE};
 use windlass_api::scoped::{Binding, Placement, UpdateStrategy};
 use windlass_gates::Problem;
@@ -213,7 +212,7 @@ fn existing_override_snapshots(
     source: &dyn GateSource,
 ) -> BTreeMap<ObjectKey, Version> {
     let read = |key: ObjectKey| source.override_snapshot(&key).map(|it| (key, it));
-    keys.into_iter().filter_map(read).collect_map()
+    keys.into_iter().filter_map(read).collect()
 }
 
 impl Dependency {

@@ -4,7 +4,6 @@ pub(crate) mod target;
 
 use windlass_aggregator::readiness::State;
 use windlass_api::class::{GateCondition, GateReason};
-use windlass_api::collections::StableSort;
 use windlass_api::conditions::Status;
 use windlass_api::decisions::{Pause, by_user_suffix};
 use windlass_api::moves::{MoveCondition, MoveState};
@@ -282,7 +281,7 @@ pub(crate) fn paused_clusters_message<'a>(
     all: impl Iterator<Item = (&'a str, &'a Pause)>,
 ) -> Option<String> {
     let mut all = Vec::from_iter(all);
-    all.stable_sort_by(|a, b| text::natural_order(a.0, b.0));
+    all.sort_by(|a, b| text::natural_order(a.0, b.0));
     let ((first, pause), others) = all.split_first()?;
     let others = match others.len() {
         0 => String::new(),

@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use windlass_api::binding::BindingState;
-use windlass_api::collections::StableSort;
 use windlass_api::health::{are_nodes_down, healthy_since};
 use windlass_api::moves::{MoveReason, Replacement};
 use windlass_api::placement::PlacementType;
@@ -314,6 +313,6 @@ fn select_new_copy(
     schedule.unselected.retain(|it| it.cluster_name != new.name);
     schedule.selected.extend(new.decision.clone());
     let selected = &mut schedule.selected;
-    selected.stable_sort_by(|a, b| a.cluster_name.cmp(&b.cluster_name));
+    selected.sort_by(|a, b| a.cluster_name.cmp(&b.cluster_name));
     scheduled_copy.added = Some(new);
 }

@@ -5,7 +5,6 @@ use std::collections::HashMap;
 use std::ops::{Deref, DerefMut};
 
 use kube_core::ResourceExt;
-use windlass_api::collections::StableSort;
 use windlass_api::health::{Cause, UnhealthyState, unhealthy_state};
 use windlass_api::member::MemberCluster;
 use windlass_api::moves::{MoveCondition, MoveReason};
@@ -197,7 +196,7 @@ impl<'a, 'b> ScheduledCopy<'a, 'b> {
     /// The binding of a cluster, and then the others, the one that has failed over last first.
     pub(crate) fn lineage(&self, cluster: &str) -> Vec<&'a StoredBinding<'a>> {
         let mut all = Vec::from_iter(self.copies.iter().map(|it| it.stored));
-        all.stable_sort_by_key(|it| (it.cluster != cluster, Reverse(it.record.failed_over)));
+        all.sort_by_cached_key(|it| (it.cluster != cluster, Reverse(it.record.failed_over)));
         all
     }
 

@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde_json::json;
 use windlass_api::ObjectKey;
-use windlass_api::collections::StableSort;
 use windlass_api::placement::ApplyStrategy;
 use windlass_status::assignment::OverrideSnapshots;
 use windlass_status::defaults::EffectiveApply;
@@ -42,7 +41,7 @@ impl ObservedState {
         let found = named.iter().filter_map(|key| self.override_snapshot(key));
         by_parent.extend(found.map(|it| (it.parent(), it)));
         let mut overrides = Vec::from_iter(by_parent.into_values());
-        overrides.stable_sort_by_key(OverrideVersion::precedence);
+        overrides.sort_by_cached_key(OverrideVersion::precedence);
         Some(self.version(index, self.groups.get(index)?.hash()?, &overrides, apply))
     }
 

@@ -17,7 +17,6 @@ use std::collections::BTreeMap;
 use kube_core::ResourceExt;
 use serde_json::{Value, json};
 use windlass_api::addon::Addon;
-use windlass_api::collections::CollectMap;
 use windlass_api::labels;
 use windlass_api::registry::condition_types::RENDERED;
 use windlass_api::registry::keys;
@@ -254,7 +253,7 @@ fn own_name(master: &SnapshotMeta) -> VersionName {
 fn chart_version_of(addons: &[AddonRenderName], renders: &str) -> Option<String> {
     let known = addons.iter().filter(|it| it.is_among(renders));
     let known = known.filter_map(|it| Some((it.addon.as_str(), it.chart_version.as_deref()?)));
-    chart_versions(&known.collect_map(), renders.split(',').count())
+    chart_versions(&known.collect(), renders.split(',').count())
 }
 
 /// The annotations that name a new master. `content` has its other annotations.
@@ -279,7 +278,7 @@ pub(super) fn name_of_new_version(observed: &ObservedState, content: &Annotation
     name.annotations()
         .chain(marks.filter_map(|(key, value)| Some((key, value?.as_str()))))
         .map(|(key, value)| (key.to_owned(), value.to_owned()))
-        .collect_map()
+        .collect()
 }
 
 fn name_of_same_content(groups: &Groups, hash: &str) -> Option<VersionName> {

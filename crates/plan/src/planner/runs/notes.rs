@@ -4,7 +4,6 @@
 use std::collections::{BTreeSet, HashMap};
 
 use windlass_api::class::class_of;
-use windlass_api::collections::StableSort;
 use windlass_api::names::master_snapshot;
 use windlass_api::registry::{condition_types, keys, reasons};
 use windlass_api::run::{ClusterStatus, TaskType, UpdateRunStatus};
@@ -108,7 +107,7 @@ fn without_repeated_targets(changes: &BTreeSet<ImageChange>) -> Vec<ImageChange>
         _ => None,
     }));
     let mut kept = Vec::from_iter(changes.difference(&targets).cloned());
-    kept.stable_sort_by_key(ToString::to_string);
+    kept.sort_by_cached_key(ToString::to_string);
     kept
 }
 

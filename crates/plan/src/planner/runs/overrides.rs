@@ -7,7 +7,6 @@
 use kube_core::ResourceExt;
 use windlass_api::ObjectKey;
 use windlass_api::binding::BindingState;
-use windlass_api::collections::StableSort;
 use windlass_api::decisions::RollbackRequest;
 use windlass_api::names::master_snapshot;
 use windlass_api::registry::keys;
@@ -112,7 +111,7 @@ impl<'a> EarlierOverrides<'a> {
             });
         let others = current.iter().map(|it| (it.key(), it.clone()));
         let mut all = Vec::from_iter(own.chain(others.filter(|it| !observed.decides_about(&it.0))));
-        all.stable_sort_by_key(|it| it.1.precedence());
+        all.sort_by_key(|it| it.1.precedence());
         let index = named_index(run).and_then(|it| it.parse().ok());
         Self {
             observed,

@@ -7,7 +7,6 @@ use std::sync::Arc;
 use kube_core::{DynamicObject, ObjectMeta};
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
-use windlass_api::collections::StableSort;
 use windlass_api::placement::EnvelopeIdentifier;
 use windlass_objects::availability::Availability;
 use windlass_objects::cause::Diagnosis;
@@ -266,7 +265,7 @@ fn object_results(manifests: &[ManifestOutcome], with_statuses: bool) -> Vec<Age
     let object = |outcome| AgentObjectResult::of(outcome, with_statuses);
     let mut objects: Vec<AgentObjectResult> = manifests.iter().map(object).collect();
     let mut sorted: Vec<_> = manifests.iter().zip(&mut objects).collect();
-    sorted.stable_sort_by(|a, b| a.0.id.cmp(&b.0.id));
+    sorted.sort_by(|a, b| a.0.id.cmp(&b.0.id));
     let mut listed = [0; 3];
     for (_, object) in sorted {
         if let Some((message, sort)) = object.failure_message_mut() {
@@ -283,7 +282,7 @@ fn object_results(manifests: &[ManifestOutcome], with_statuses: bool) -> Vec<Age
 /// The differences, with all their fields only for the objects that a status can list.
 fn abridge_differences(differences: &[ObjectDiff]) -> Vec<AgentObjectDiff> {
     let mut sorted: Vec<&ObjectDiff> = differences.iter().collect();
-    sorted.stable_sort_by(|a, b| a.id.cmp(&b.id));
+    sorted.sort_by(|a, b| a.id.cmp(&b.id));
     let (mut drifts, mut diffs) = (0, 0);
     let abridge = |it: &ObjectDiff| {
         let listed = match it.kind {

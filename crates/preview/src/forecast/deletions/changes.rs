@@ -4,7 +4,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use kube::ResourceExt;
-use windlass_api::collections::{CollectMap, StableSort};
 use windlass_api::gitops::has_tracking_marks;
 use windlass_api::text;
 use windlass_hub::members::sidecars::cut_off_sidecar_ports;
@@ -56,11 +55,9 @@ fn visit_clusters(
         .clusters
         .iter()
         .map(|it| (it.name_any(), it))
-        .collect_map();
+        .collect();
     let bindings = live.picture.bindings.iter().filter(|it| has_delivered(it));
-    let bindings: BTreeMap<_, _> = bindings
-        .map(|it| (&it.spec.target_cluster, it))
-        .collect_map();
+    let bindings: BTreeMap<_, _> = bindings.map(|it| (&it.spec.target_cluster, it)).collect();
     for (cluster, target) in &next.targets {
         let binding = bindings.get(cluster);
         let before = match binding.and_then(|it| Some((it, snapshots_on_cluster(it).last()?))) {
@@ -84,9 +81,7 @@ fn visit_clusters(
 /// Names the workloads that restart for their first checksum, and the Services that would be cut off.
 pub(super) fn change_warnings(live: &HubState, earlier: &DropDetectionInputs) -> Vec<String> {
     let unmarked = selected(&live.picture.bindings).filter(|it| !CONFIG_CHECKSUMS.is_set(it));
-    let unmarked: BTreeMap<_, _> = unmarked
-        .map(|it| (&*it.spec.target_cluster, it))
-        .collect_map();
+    let unmarked: BTreeMap<_, _> = unmarked.map(|it| (&*it.spec.target_cluster, it)).collect();
     let goal = DesiredPlacement::of(&live.picture);
     let forecast = ChecksumForecast::new(&live.picture, &goal.latest);
     let (mut workloads, mut clusters, mut cut_off) = (BTreeSet::new(), Vec::new(), BTreeSet::new());
@@ -169,9 +164,9 @@ pub(super) fn group_clusters_by_changes(
     });
     let mut groups = Vec::from_iter(groups.into_values().filter(|it| !it.objects.is_empty()));
     for group in &mut groups {
-        group.clusters.stable_sort_by_key(|it| text::natural(it));
+        group.clusters.sort_by_cached_key(|it| text::natural(it));
     }
-    groups.stable_sort_by_key(|it| (it.is_new, it.clusters.first().map(|it| text::natural(it))));
+    groups.sort_by_cached_key(|it| (it.is_new, it.clusters.first().map(|it| text::natural(it))));
     groups
 }
 

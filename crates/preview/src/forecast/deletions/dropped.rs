@@ -5,7 +5,6 @@ use std::sync::Arc;
 
 use kube::ResourceExt;
 use serde_json::json;
-use windlass_api::collections::CollectMap;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::Binding;
 use windlass_api::values;
@@ -71,7 +70,7 @@ pub(super) fn find_dropped_objects(
         .clusters
         .iter()
         .map(|member| (member.name_any(), &**member))
-        .collect_map();
+        .collect();
     let (mut losses, mut unknown) = (Vec::new(), BTreeSet::new());
     for binding in live.picture.bindings.iter().filter(|b| has_delivered(b)) {
         let cluster = &binding.spec.target_cluster;
@@ -125,7 +124,7 @@ fn add_keep_annotations(
         latest.map_or_else(Manifests::default, |content| Arc::clone(&content.manifests))
     };
     let kept = selected.iter().filter(|m| is_kept(&m.object));
-    let kept: BTreeMap<ManifestId, _> = kept.map(|m| (m.id.any_version(), m)).collect_map();
+    let kept: BTreeMap<ManifestId, _> = kept.map(|m| (m.id.any_version(), m)).collect();
     for dropped in losses.iter_mut().flat_map(|loss| &mut loss.dropped) {
         if let Some(annotated) = kept.get(&dropped.manifest.id.any_version()) {
             dropped.manifest = Arc::clone(annotated);
@@ -171,7 +170,7 @@ impl RolloutEndState {
         let records = crate::forecast::division::current_replica_counts(&live.picture.bindings);
         let targets = variants::render_per_cluster(live, &goal.schedule, &content, &records)
             .map(|(cluster, rendered)| (cluster.clone(), rendered))
-            .collect_map();
+            .collect();
         Some(Self { content, targets })
     }
 }
@@ -309,7 +308,7 @@ type ManifestsById<'a> = BTreeMap<VersionlessObjectId<'a>, &'a Manifest>;
 fn index_manifests(manifests: &[Arc<Manifest>]) -> ManifestsById<'_> {
     let all = manifests.iter();
     all.map(|manifest| (versionless_id(&manifest.id), &**manifest))
-        .collect_map()
+        .collect()
 }
 
 /// Determines why the placement drops or replaces each object on one cluster.

@@ -5,7 +5,6 @@ use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;
 
 use kube::{Api, Client};
-use windlass_api::collections::CollectMap;
 use windlass_api::member::MemberCluster;
 use windlass_api::scoped::{Binding, Placement};
 use windlass_api::{ObjectKey, values};
@@ -241,7 +240,7 @@ async fn read_overrides(
                 .map(|it| (key, it)),
         );
     }
-    Ok(found.into_iter().collect_map())
+    Ok(found.into_iter().collect())
 }
 
 /// The placements of a cluster, of which some are about to leave.

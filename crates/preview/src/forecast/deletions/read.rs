@@ -7,7 +7,6 @@ use std::sync::Arc;
 use futures::FutureExt;
 use futures::future::join_all;
 use kube::{Api, Client};
-use windlass_api::collections::CollectMap;
 use windlass_api::placement::ResourceSelectorTerm;
 use windlass_api::scoped::{Placement, Scope};
 use windlass_api::{ObjectKey, PLACEMENT_GROUP};
@@ -222,7 +221,7 @@ async fn list_placements(
         };
         (ObjectKey::of(&proposal.placement), proposal)
     };
-    Ok(all.into_iter().map(proposal).collect_map())
+    Ok(all.into_iter().map(proposal).collect())
 }
 
 /// The objects that a placement wants on each cluster; `None` if they are unknown.
@@ -241,7 +240,7 @@ async fn desired_objects_by_cluster(
     run_blocking(move || {
         let targets = RolloutEndState::of(&state)?.targets.into_iter();
         let rendered = targets.filter_map(|(cluster, target)| Some((cluster, target.ok()?)));
-        Some(rendered.collect_map())
+        Some(rendered.collect())
     })
     .await
 }

@@ -3,7 +3,6 @@
 use std::collections::{BTreeMap, BTreeSet};
 
 use kube::Client;
-use windlass_api::collections::StableSort;
 use windlass_api::text::{natural, some_of};
 use windlass_cluster::ApiError;
 use windlass_objects::deletion::is_container;
@@ -44,7 +43,7 @@ pub async fn read_rivals(
             clusters.extend((!both.is_empty()).then_some(cluster));
             objects.extend(both);
         }
-        clusters.stable_sort_by_key(|it| natural(it));
+        clusters.sort_by_cached_key(|it| natural(it));
         warnings.extend((!objects.is_empty()).then(|| {
             format!(
                 "the app {} already places {} on {}; an object belongs to one app, so check that both \

@@ -1,7 +1,6 @@
 use kube::ResourceExt;
 use serde_json::{Value, json};
 use windlass_api::binding::BindingState;
-use windlass_api::collections::CollectMap;
 use windlass_api::registry::keys;
 use windlass_api::registry::keys::KEEP;
 use windlass_api::scoped::Binding;
@@ -119,7 +118,7 @@ impl Scene {
             key: ObjectKey::cluster("heir"),
             wanted: [(cluster.to_owned(), manifests(objects, "first").into())]
                 .into_iter()
-                .collect_map(),
+                .collect(),
         });
     }
 

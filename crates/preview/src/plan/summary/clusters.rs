@@ -3,7 +3,6 @@
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use windlass_api::collections::StableSort;
 use windlass_api::scoped::Placement;
 use windlass_views::groups::{self, Group, SharedText};
 use windlass_views::overview::{ClusterContext, CopyState, PlacementWithEntries};
@@ -106,7 +105,7 @@ fn table(heading: [&str; 4], groups: Vec<Group<ChoiceNews>>) -> String {
         details: SharedText::plain("various reasons"),
         ..*it
     });
-    groups.stable_sort_by_key(|it| (it.news.is_fine, it.news.rank));
+    groups.sort_by_key(|it| (it.news.is_fine, it.news.rank));
     let mut rows = vec![cells(heading)];
     rows.extend(groups.iter().map(|Group { news, clusters }| {
         cells([

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 
-use windlass_api::collections::StableSort;
 use windlass_api::text::{count, some_of};
 use windlass_views::groups::{self, Group, SharedText, counted};
 use windlass_views::table::line;
@@ -79,7 +78,7 @@ fn distinct_changes(view: &View) -> Vec<Group<ObjectNews>> {
         clusters: it.clusters,
     };
     let mut changes = Vec::from_iter(groups::group(each).into_iter().map(own));
-    changes.stable_sort_by(|a, b| {
+    changes.sort_by(|a, b| {
         let by_size = b.clusters.len().cmp(&a.clusters.len());
         by_size.then_with(|| a.clusters.cmp(&b.clusters))
     });

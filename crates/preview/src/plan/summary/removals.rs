@@ -1,6 +1,5 @@
 //! What a plan deletes. Every object whose data is lost has its own line.
 
-use windlass_api::collections::StableSort;
 use windlass_api::text::count;
 use windlass_views::groups::counted;
 use windlass_views::table::{cells, line, table};
@@ -31,7 +30,7 @@ fn split_by<'a, K: PartialEq>(
 pub(super) fn section(all: &[Deletion]) -> String {
     let mut causes = split_by(all, |it| (&it.effect.message, &it.clusters));
     let is_harmless = |part: &Vec<&Deletion>| !part.iter().any(|it| loses_data(it));
-    causes.stable_sort_by_key(is_harmless);
+    causes.sort_by_cached_key(is_harmless);
     let harmful = causes.iter().filter(|it| !is_harmless(it)).count();
     let (shown, hidden) = causes.split_at(causes.len().min(harmful + CAUSES));
     let mut lines = Vec::from_iter(shown.iter().flat_map(|it| cause_lines(it)));

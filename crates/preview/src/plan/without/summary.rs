@@ -1,6 +1,5 @@
 //! The default text of "what if these clusters fail?". Placements without a copy come first, and are all named.
 
-use windlass_api::collections::StableSort;
 use windlass_api::moves::MoveState;
 use windlass_api::text::{count, list, some_of};
 use windlass_views::groups::{self, Group, WIDE_HINT, counted};
@@ -80,7 +79,7 @@ impl WhatIf {
             details: "their details differ".to_owned(),
             ..*it
         });
-        all.stable_sort_by_key(|it| it.news.has_copy);
+        all.sort_by_key(|it| it.news.has_copy);
         let mut rows = vec![cells(["PLACEMENTS", "RESULT", "COPIES LEFT", "DETAILS"])];
         rows.extend(all.iter().map(|Group { news, clusters }| {
             cells([

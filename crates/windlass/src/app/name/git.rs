@@ -6,7 +6,6 @@ use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
 
 use url::Url;
-use windlass_api::collections::CollectMap;
 use windlass_api::registry::keys;
 use windlass_api::version::{DIRTY, VersionName};
 use windlass_files::located;
@@ -199,7 +198,7 @@ impl GitRepository {
         let parts = parts
             .map(str::to_owned)
             .zip(text.split('\0').map(str::to_owned));
-        Some(VersionName::from_annotations(&parts.collect_map())).filter(|it| it.revision.is_some())
+        Some(VersionName::from_annotations(&parts.collect())).filter(|it| it.revision.is_some())
     }
 
     /// `git status` is silent about ignored files, and about those that it was told to assume unchanged.

@@ -14,7 +14,6 @@ use kube::api::ListParams;
 use kube::core::DynamicObject;
 use kube::{Api, Resource, ResourceExt};
 use serde_json::Value;
-use windlass_api::collections::CollectMap;
 use windlass_api::registry::keys;
 use windlass_api::registry::keys::APP;
 use windlass_api::scoped::Placement;
@@ -94,7 +93,7 @@ impl StoredApp {
             .list(&ListParams::default().labels(&format!("{APP}={app}")))
             .await
             .map_err(failed)?;
-        let envelopes = own.into_iter().map(|it| (it.name_any(), it)).collect_map();
+        let envelopes = own.into_iter().map(|it| (it.name_any(), it)).collect();
         Ok(Self {
             placement,
             envelopes,

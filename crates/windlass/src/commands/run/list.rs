@@ -2,7 +2,6 @@
 
 use kube::Client;
 use windlass_api::ObjectKey;
-use windlass_api::collections::StableSort;
 use windlass_api::scoped::{Placement, Scope, UpdateRun};
 use windlass_cluster::cache::once::{self, Found};
 use windlass_cluster::{ApiError, clock};
@@ -186,6 +185,6 @@ async fn list_visible_runs(hub: &Client, namespace: &str) -> Result<Found<Update
     }
     let created = |run: &UpdateRun| run.metadata.creation_timestamp.as_ref().map(|time| time.0);
     all.objects
-        .stable_sort_by_key(|run| (Scope::of(run), created(run), run.metadata.name.clone()));
+        .sort_by_cached_key(|run| (Scope::of(run), created(run), run.metadata.name.clone()));
     Ok(all)
 }

@@ -7,7 +7,6 @@ use kube::{Client, ResourceExt};
 use serde_json::Value;
 use windlass_api::ObjectKey;
 use windlass_api::addon::Addon;
-use windlass_api::collections::StableSort;
 use windlass_api::labels::placement_selector;
 use windlass_api::member::MemberCluster;
 use windlass_api::names::ADDON_PLACEMENT_PREFIX;
@@ -41,7 +40,7 @@ pub(crate) async fn addons(client: &Client) -> Result<Found<Addon>, Failure> {
     let mut found = found.context("reading the Addons")?;
     found
         .objects
-        .stable_sort_by_key(|addon| addon.metadata.name.as_deref().map(natural));
+        .sort_by_cached_key(|addon| addon.metadata.name.as_deref().map(natural));
     Ok(found)
 }
 
