@@ -1,9 +1,5 @@
 //! The server for `/metrics`, `/healthz` and `/readyz`, and the metrics of the process itself.
 
-mod process;
-
-pub use process::process;
-
 use std::future::Future;
 use std::net::SocketAddr;
 use std::sync::Arc;
@@ -15,6 +11,23 @@ use axum::response::{IntoResponse, Response};
 use axum::routing::get;
 use prometheus::{Encoder, Registry, TextEncoder};
 use tokio::net::TcpListener;
+
+/// Registers the standard metrics of the process. Only Linux has them.
+///
+/// # Errors
+/// If the registry already has metrics with these names.
+pub fn process(registry: &Registry) -> Result<(), prometheus::Error> {
+    cfg_select! {
+        target_os = "linux" => {
+            let collector = prometheus::process_collector::ProcessCollector::for_self();
+            registry.register(Box::new(collector))
+        }
+        _ => {
+            let _ = registry;
+            Ok(())
+        }
+    }
+}
 
 /// Lists the components that are not ready yet. An empty list means ready.
 #[derive(Clone)]
