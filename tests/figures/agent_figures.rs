@@ -137,21 +137,11 @@ fn anonymous_bytes(process: &HubProcess) -> f64 {
         * 1024.0
 }
 
-/// The CPU time of a process's threads. The metric has only whole seconds.
-fn cpu_time(process: &HubProcess) -> Duration {
-    let threads = std::fs::read_dir(format!("/proc/{}/task", process.pid())).unwrap();
-    let time = |thread: std::fs::DirEntry| {
-        let text = std::fs::read_to_string(thread.path().join("schedstat")).ok()?;
-        Some(Duration::from_nanos(text.split(' ').next()?.parse().ok()?))
-    };
-    threads.flatten().filter_map(time).sum()
-}
-
 fn rest(when: &str, agent: &HubProcess, pause: Duration) {
     settle(agent);
-    let (requests, cpu) = (Requests::of(agent), cpu_time(agent));
+    let (requests, cpu) = (Requests::of(agent), agent.cpu_time());
     std::thread::sleep(pause);
-    let millicores = cpu_time(agent).saturating_sub(cpu).div_duration_f64(pause) * 1000.0;
+    let millicores = agent.cpu_time().saturating_sub(cpu).div_duration_f64(pause) * 1000.0;
     let memory = sum(
         &agent.http("/metrics").unwrap(),
         "process_resident_memory_bytes",

@@ -124,10 +124,7 @@ spec: {{placementName: {placement}, stagedRolloutStrategyName: {strategy}, state
 fn spent(fleet: &Fleet) -> (f64, f64) {
     let text = fleet.http("/metrics").unwrap();
     let number = |line: &str| -> f64 { line.rsplit(' ').next().unwrap().parse().unwrap() };
-    let cpu = text
-        .lines()
-        .find(|line| line.starts_with("process_cpu_seconds_total"))
-        .map_or(0.0, number);
+    let cpu = windlass_tests::programs::cpu_time(fleet.hub_pid().unwrap()).as_secs_f64();
     let reads = ["get", "list", "watch", "discovery"].map(|verb| format!("verb=\"{verb}\""));
     let writes = text
         .lines()

@@ -5,6 +5,7 @@ use std::io::Write;
 use std::net::{TcpListener, TcpStream};
 use std::path::PathBuf;
 use std::process::{Child, Command, Output, Stdio};
+use std::time::Duration;
 
 use serde::Deserialize;
 use serde_json::Value;
@@ -171,6 +172,20 @@ pub fn free_port() -> u16 {
         Ok(address.port())
     };
     reserve().expect("a free port")
+}
+
+/// The CPU time of the threads of a process.
+///
+/// # Panics
+/// If the process has ended.
+#[must_use]
+pub fn cpu_time(pid: u32) -> Duration {
+    let threads = std::fs::read_dir(format!("/proc/{pid}/task")).expect("the process runs");
+    let time = |thread: std::fs::DirEntry| {
+        let text = std::fs::read_to_string(thread.path().join("schedstat")).ok()?;
+        Some(Duration::from_nanos(text.split(' ').next()?.parse().ok()?))
+    };
+    threads.flatten().filter_map(time).sum()
 }
 
 /// A process that is killed when this is dropped.

@@ -1,4 +1,4 @@
-//! Failpoints: in debug builds, the process can die or lose an answer at a chosen write.
+//! Failpoints: with the feature `test-settings`, the process can die or lose an answer at a chosen write.
 //!
 //! `WINDLASS_FAILPOINT=MODE:N` chooses the N-th write of the process, counted from 1 over hub and members. Writes
 //! that depend on time and not on changes (leases, and the statuses of member clusters) don't count, nor do

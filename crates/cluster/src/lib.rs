@@ -20,7 +20,7 @@
 //! | [`cache`], [`queue`] | see above |
 //! | [`events`] | Kubernetes events, which never block anything |
 //! | [`writer`], [`error`] | writes, and the meaning of their errors; `failpoint` makes them fail in tests |
-//! | [`testing`] | settings that release builds don't have |
+//! | [`testing`] | settings that only the tests' builds have |
 //! | [`lease`] | ensures that only one process at a time writes |
 //! | [`process`] | starts, leads and ends the process of a controller |
 //! | [`worker`] | the loop of every worker of a queue |
