@@ -21,7 +21,7 @@ use super::{Resources, crd_kind};
 
 /// A selection whose placement divides replicas.
 #[derive(Clone)]
-pub(crate) struct DividedSelection {
+pub struct DividedSelection {
     /// The workloads, with their totals on the hub.
     pub workloads: Arc<Workloads>,
     /// The selection, with the counts of the latest snapshot.

@@ -47,7 +47,7 @@ struct CompletedSelectionEntry {
 }
 
 #[derive(Clone)]
-pub(crate) struct CompletedSelection {
+pub struct CompletedSelection {
     pub selection: Arc<Selection>,
     /// If the selection must not become a version yet, a message about the Secret that it waits for.
     pub secret_wait: Option<String>,
