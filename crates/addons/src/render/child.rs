@@ -6,14 +6,14 @@
 //! | memory | `GOMEMLIMIT`, which makes Go collect garbage more often; and RLIMIT_DATA, which makes allocations fail and Go exit | `GOMEMLIMIT` from the start; RLIMIT_DATA shortly after, to all later allocations |
 //! | CPU time | RLIMIT_CPU, set to four times the time limit | shortly after the start. It ends a child that outlives the hub |
 //! | output | closing the pipe and killing the process group | always. The caller limits what it reads from files |
+//!
+//! Only Linux can set the limits of another process. Elsewhere, only previews render, for the user who asks.
 
 use std::ffi::OsString;
 use std::io;
 use std::path::Path;
 use std::process::{ExitStatus, Stdio};
-use std::time::Duration;
 
-use rustix::process::{Pid, Resource, Rlimit, prlimit};
 use tokio::io::{AsyncRead, AsyncReadExt};
 use tokio::process::Command;
 use windlass_cluster::process_group::ProcessGroupGuard;
@@ -52,6 +52,7 @@ pub(super) async fn run(
         .map_err(ChildAbort::Failed)?;
     // The group is dropped before the child is reaped, so its process ID can't have been reused.
     let group = ProcessGroupGuard::of(&child);
+    #[cfg(target_os = "linux")]
     if let Some(pid) = group.0 {
         set_resource_limits(pid, limits).map_err(ChildAbort::Failed)?;
     }
@@ -96,12 +97,11 @@ fn command(program: &Path, arguments: &[OsString], dir: &Path, limits: &Limits) 
     command
 }
 
-fn set_resource_limits(pid: Pid, limits: &Limits) -> io::Result<()> {
-    let seconds = limits.time.saturating_mul(4).max(Duration::from_secs(1));
-    let both = [
-        (Resource::Data, limits.memory),
-        (Resource::Cpu, seconds.as_secs()),
-    ];
+#[cfg(target_os = "linux")]
+fn set_resource_limits(pid: rustix::process::Pid, limits: &Limits) -> io::Result<()> {
+    use rustix::process::{Resource, Rlimit, prlimit};
+    let seconds = limits.time.saturating_mul(4).as_secs().max(1);
+    let both = [(Resource::Data, limits.memory), (Resource::Cpu, seconds)];
     for (resource, most) in both {
         let rlimit = Rlimit {
             current: Some(most),
