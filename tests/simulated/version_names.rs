@@ -8,7 +8,12 @@ use windlass_tests::{Fleet, Group, eventually, fleets, scenarios};
 
 const MEMBERS: [&str; 1] = ["member-1"];
 const GIT: &str = "export GIT_CONFIG_GLOBAL=/dev/null GIT_CEILING_DIRECTORIES=$PWD
-    commit() { git add -A && git -c user.name=$1 -c user.email=a@example.com commit -qm \"$2\"; }";
+    commit() { git add -A && git -c user.name=$1 -c user.email=a@example.com commit -qm \"$2\"; }
+    crlf() { git remote remove origin; sed -i 's/$/\\r/' b/b.yml; commit Eve CRLF; }
+    submodule() {
+        git remote remove origin; rm -rf ../sub; git init -q ../sub; (cd ../sub; touch c.yaml; commit Ann C)
+        git -c protocol.file.allow=always submodule --quiet add \"$PWD/../sub\" b/sub; commit Eve Submodule
+    }";
 const PLACE: &str = "windlass place $NS --no-wait --prune";
 
 pub(crate) fn tests() -> Vec<Group> {
@@ -89,7 +94,17 @@ fn place_asks_git_about_the_files_of_the_app(fleet: &Fleet) {
         ("git remote remove origin", "-f . --message Hotfix", "HASH|Ann|Hotfix|"),
         ("git clone -q --depth 1 file://$PWD ../shallow; cd ../shallow", "-f .", "HEAD|Bob|Docs|"),
         ("rm b/b.yml; commit Eve Drop; git remote remove origin", "-f .", "HEAD|Eve|Drop|"),
+        ("crlf; echo '* text=auto' >.gitattributes; touch b/b.yml", "-f .", "HEAD|Eve|CRLF|"),
+        ("crlf; git config core.autocrlf input; touch b/b.yml", "-f .", "HEAD|Eve|CRLF|"),
+        ("chmod +x b/b.yml", "-f .", clean),
+        ("submodule", "-f .", "HEAD|Eve|Submodule|"),
+        ("submodule; touch b/sub/notes.txt", "-f b", "HEAD|Eve|Submodule|"),
+        ("submodule; echo '# a' >>b/sub/c.yaml", "-f .", "HEAD-dirty|||"),
+        ("submodule; touch b/sub/d.yaml", "-f .", "HEAD-dirty|||"),
+        ("submodule; (cd b/sub; echo '# a' >>c.yaml; commit Eve Moved)", "-f .", "HEAD-dirty|||"),
+        ("git init -q b/sub; touch b/sub/c.yaml; (cd b/sub; commit Eve Nested)", "-f .", dirty),
         ("echo '# a' >>b/b.yml", "-f .", dirty),
+        ("echo '# a' >>b/b.yml; git add b", "-f .", dirty),
         ("git update-index --assume-unchanged b/b.yml; echo '# a' >>b/b.yml", "-f .", dirty),
         ("rm b/b.yml", "-f .", dirty),
         ("touch b/new.yaml", "-f .", dirty),

@@ -1,6 +1,6 @@
 //! Asks the program `git` which commit has an app's files.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeSet;
 use std::ffi::OsStr;
 use std::path::{Path, PathBuf};
 use std::process::{Command, Output, Stdio};
@@ -10,12 +10,8 @@ use windlass_api::registry::keys;
 use windlass_api::version::{DIRTY, VersionName};
 use windlass_files::located;
 
-/// The mode of a symbolic link in a tree.
-const LINK_MODE: &str = "120000";
 /// The extensions of the files that are read in a folder.
 const EXTENSIONS: [&str; 3] = ["json", "yaml", "yml"];
-/// Paths in one command line.
-const AT_ONCE: usize = 500;
 /// The page of a commit, below that of its repository.
 const COMMIT_PAGES: [(&str, &str); 4] = [
     ("github.com", "commit"),
@@ -23,9 +19,6 @@ const COMMIT_PAGES: [(&str, &str); 4] = [
     ("bitbucket.org", "commits"),
     ("codeberg.org", "commit"),
 ];
-
-/// The IDs of the contents of files, by their paths in the repository.
-type Blobs = BTreeMap<String, String>;
 
 /// The name is empty without Git, a repository or a commit.
 ///
@@ -86,6 +79,8 @@ struct AppPaths {
     files: BTreeSet<String>,
     /// The symbolic links that lead to the files.
     links: BTreeSet<String>,
+    /// The submodules that have some of the files.
+    submodules: BTreeSet<String>,
     /// Whether some input is not in the repository.
     has_other_input: bool,
 }
@@ -123,6 +118,7 @@ impl AppPaths {
         all.extend(
             others
                 .chain(&self.links)
+                .chain(&self.submodules)
                 .map(|it| format!(":(literal){it}")),
         );
         all
@@ -141,10 +137,11 @@ impl GitRepository {
     fn name_of(&self, paths: &[PathBuf]) -> Option<VersionName> {
         let app = self.app_paths(paths)?;
         let pathspecs = app.pathspecs();
-        let last = self.last_commit(&Vec::from_iter(pathspecs.iter().map(String::as_str)));
+        let pathspecs = Vec::from_iter(pathspecs.iter().map(String::as_str));
+        let last = self.last_commit(&pathspecs);
         let commit = last.or_else(|| self.last_commit(&[]))?;
         let revision = commit.revision.as_deref()?;
-        if !self.is_committed(&app)? {
+        if !self.is_committed(&app, &pathspecs)? {
             return Some(VersionName {
                 revision: Some(format!("{revision}{DIRTY}")),
                 ..VersionName::default()
@@ -177,6 +174,11 @@ impl GitRepository {
             let links = file.ancestors().filter(|it| it.is_symlink());
             app.links.extend(links.filter_map(in_folder));
             let file = relative(&file);
+            let folders = file
+                .iter()
+                .flat_map(|it| it.match_indices('/').map(|(at, _)| &it[..at]));
+            let submodules = folders.filter(|it| self.root.join(it).join(".git").exists());
+            app.submodules.extend(submodules.map(str::to_owned));
             app.has_other_input |= file.is_none();
             app.files.extend(file);
         }
@@ -201,36 +203,33 @@ impl GitRepository {
         Some(VersionName::from_annotations(&parts.collect())).filter(|it| it.revision.is_some())
     }
 
-    /// `git status` is silent about ignored files, and about those that it was told to assume unchanged.
-    fn is_committed(&self, app: &AppPaths) -> Option<bool> {
-        let tree = self.ask(&["ls-tree", "-r", "-z", "HEAD"])?;
-        let (mut blobs, mut links) = (Blobs::new(), app.links.clone());
-        for (about, path) in tree.split('\0').filter_map(|it| it.split_once('\t')) {
-            if app.covers(path) && about.starts_with(LINK_MODE) {
-                links.insert(path.to_owned());
-            } else if app.covers(path) {
-                blobs.insert(path.to_owned(), about.rsplit(' ').next()?.to_owned());
-            }
-        }
-        let has_its_target = |link: &String| {
-            let committed = self.ask(&["cat-file", "blob", &format!("HEAD:{link}")]);
-            committed.is_some_and(|it| self.root.join(link).read_link().ok() == Some(it.into()))
+    /// `git status` is silent about ignored files, and about those that it was told to assume unchanged. So Git must
+    /// also list each file as an ordinary tracked one.
+    fn is_committed(&self, app: &AppPaths, pathspecs: &[&str]) -> Option<bool> {
+        let list = ["ls-files", "-z", "-v", "--recurse-submodules", "--"];
+        let listed = self.ask(&[&list, pathspecs].concat())?;
+        let listed = listed
+            .split_terminator('\0')
+            .map(|it| it.strip_prefix("H "));
+        let Some(tracked) = listed.collect::<Option<BTreeSet<_>>>() else {
+            return Some(false);
         };
+        let status = [
+            "--no-optional-locks",
+            "-c",
+            "core.fileMode=false",
+            "status",
+            "--porcelain",
+            "--untracked-files=no",
+            "--ignore-submodules=untracked",
+            "--",
+        ];
+        let mut read = app.files.iter().chain(&app.links);
         Some(
             !app.has_other_input
-                && blobs == self.current_blobs(app)?
-                && links.iter().all(has_its_target),
+                && read.all(|it| tracked.contains(it.as_str()))
+                && self.ask(&[&status, pathspecs].concat())?.is_empty(),
         )
-    }
-
-    fn current_blobs(&self, app: &AppPaths) -> Option<Blobs> {
-        let mut all = Blobs::new();
-        for files in Vec::from_iter(app.files.iter().map(String::as_str)).chunks(AT_ONCE) {
-            let ids = self.ask(&[&["hash-object", "--"], files].concat())?;
-            let pairs = files.iter().zip(ids.lines());
-            all.extend(pairs.map(|(path, id)| ((*path).to_owned(), id.to_owned())));
-        }
-        Some(all)
     }
 }
 
