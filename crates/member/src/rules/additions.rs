@@ -5,6 +5,7 @@
 //! | addition | result |
 //! |---|---|
 //! | an ignored manager or a subresource owns a part of it | stays |
+//! | the manifest has its key without a value, as in `emptyDir:` | stays, unless the cluster rejects the manifest because of it |
 //! | an earlier manifest had it | obsolete, even if authors own it, too |
 //! | an item that an author has put in the place of one of the manifest's items | obsolete |
 //! | the `aggregationRule` of a ClusterRole whose manifest has rules | obsolete, because it would overwrite them |
@@ -163,11 +164,15 @@ impl<'a> AddedFields<'a> {
                 continue;
             }
             self.exist = true;
+            // The server makes something of a key without a value, and the hub owns that because it sends the key.
+            let name = element.strip_prefix("f:");
+            let is_sent_empty =
+                name.and_then(|it| manifest.get(it)).is_some() && *owners.hub == json!({});
             if has_entries && value.is_object() {
                 self.collect_fields(&path, &Value::Null, value, owners);
             } else if !owners.protected.is_null() {
                 continue;
-            } else if self.is_dropped(owners, live.is_array())
+            } else if !is_sent_empty && self.is_dropped(owners, live.is_array())
                 || lacks_an_item && !owners.authors["."].is_null()
             {
                 self.obsolete.push(path);

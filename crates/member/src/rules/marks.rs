@@ -125,10 +125,12 @@ pub fn marked(object: &Value, marks: &Marks<'_>) -> Option<DynamicObject> {
     }
     let annotations = ensure_child_map(metadata, "annotations")?;
     annotations.retain(|key, _| !is_unsent_annotation(key));
+    fill_empty_texts(annotations);
     for (key, value) in marks.annotations {
         annotations.insert((*key).to_owned(), json!(value));
     }
     let labels = ensure_child_map(metadata, "labels")?;
+    fill_empty_texts(labels);
     for (key, value) in marks.labels {
         labels.insert((*key).to_owned(), json!(value));
     }
@@ -148,15 +150,23 @@ pub(crate) fn normalize_string_data(id: &ManifestId, mut object: Value) -> Value
     if id.group.is_empty()
         && id.kind == "Secret"
         && let Some(fields) = object.as_object_mut()
-        && let Some(Value::Object(texts)) = fields.remove("stringData")
+        && let Some(Value::Object(mut texts)) = fields.remove("stringData")
         && let Some(data) = ensure_child_map(fields, "data")
     {
+        fill_empty_texts(&mut texts);
         data.extend(texts.into_iter().map(|(key, value)| match value {
             Value::String(text) => (key, json!(ByteString(text.into_bytes()))),
             invalid => (key, invalid),
         }));
     }
     object
+}
+
+/// The server stores a key without a value as an empty text.
+fn fill_empty_texts(texts: &mut Map<String, Value>) {
+    for text in texts.values_mut().filter(|it| it.is_null()) {
+        *text = json!("");
+    }
 }
 
 /// A map inside a map. It is created if it is missing or null.

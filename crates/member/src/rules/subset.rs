@@ -13,7 +13,7 @@
 //! | a quantity | the same amount |
 //! | anything else | the same value |
 //!
-//! Only labels and annotations count of the metadata. The status never counts. The `stringData` of a Secret is
+//! Only labels and annotations count of the metadata; there, a null is an empty text. The status never counts. The `stringData` of a Secret is
 //! compared with `data`. If the server writes a value in a form that no rule covers, this reports a difference, and
 //! an apply that changes nothing then settles it.
 
@@ -162,14 +162,14 @@ impl<'a> SubsetComparer<'a> {
                     continue;
                 };
                 walk.descend_into(field, |walk| {
-                    for (key, value) in map
-                        .iter()
-                        .filter(|(key, value)| !value.is_null() && !is_uncompared(key))
-                    {
-                        let same = found
-                            .as_ref()
-                            .and_then(|found| found.get(key))
-                            .is_some_and(|found| value == found);
+                    for (key, value) in map.iter().filter(|(key, _)| !is_uncompared(key)) {
+                        let same =
+                            found
+                                .as_ref()
+                                .and_then(|found| found.get(key))
+                                .is_some_and(|found| {
+                                    value == found || value.is_null() && found.is_empty()
+                                });
                         if !same {
                             walk.descend_into(key, Self::record_difference);
                         }
@@ -184,6 +184,7 @@ impl<'a> SubsetComparer<'a> {
             for (key, value) in wanted {
                 let bytes = value
                     .as_str()
+                    .or(value.is_null().then_some(""))
                     .map(|text| ByteString(text.as_bytes().to_vec()));
                 let encoded = bytes.and_then(|bytes| serde_json::to_value(bytes).ok());
                 if encoded.as_ref() != data.and_then(|data| data.get(key)) {
