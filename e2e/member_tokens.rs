@@ -131,7 +131,7 @@ fn renew_after(fleet: &Fleet, days: i64) -> [String; 2] {
 
 fn try_with(fleet: &Fleet, token: &str, args: &str) -> Result<String, String> {
     let admin = std::fs::read_to_string(fleet.kubeconfig(MEMBER)).unwrap();
-    let mut config: Value = yaml_serde::from_str(&admin).unwrap();
+    let mut config: Value = windlass_files::yaml::read(&admin).unwrap();
     config["users"][0]["user"] = json!({ "token": token });
     std::fs::write(fleet.kubeconfig("holder"), config.to_string()).unwrap();
     fleet.try_kubectl("holder", args, None)

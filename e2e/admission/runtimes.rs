@@ -332,7 +332,7 @@ fn written_out(spec: &str) -> String {
 /// The manifest of a Runtime, with the placeholder NAME as its name.
 fn runtime(fields: &str) -> String {
     let mut spec = json!({"image": {"repository": "chat", "tag": "v1"}, "provider": {"type": "openai", "model": "m"}});
-    let fields: Value = yaml_serde::from_str(&written_out(fields)).unwrap();
+    let fields: Value = windlass_files::yaml::read(&written_out(fields)).unwrap();
     for (key, value) in fields.as_object().unwrap() {
         spec[key] = value.clone();
     }

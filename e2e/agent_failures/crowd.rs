@@ -76,7 +76,7 @@ fn template(crds: &str) -> Backup {
     let crd = crds
         .split("\n---\n")
         .find(|it| it.contains("name: appliedworks."));
-    let crd: Value = yaml_serde::from_str(crd.unwrap()).unwrap();
+    let crd: Value = windlass_files::yaml::read(crd.unwrap()).unwrap();
     let server = Server::new();
     server.put(
         "/apis/apiextensions.k8s.io/v1/customresourcedefinitions",
@@ -95,7 +95,8 @@ async fn start(hub: &Path, crds: &str, names: &[String]) -> Vec<Agent> {
     let admin = connect(admin, &ConnectOptions::new("hub"), &counter)
         .await
         .unwrap();
-    let mut config: Value = yaml_serde::from_str(&std::fs::read_to_string(hub).unwrap()).unwrap();
+    let mut config: Value =
+        windlass_files::yaml::read(&std::fs::read_to_string(hub).unwrap()).unwrap();
     let (template, certificate) = (template(crds), Certificate::new().unwrap().with_http2());
     let mut agents = Vec::new();
     for name in names {

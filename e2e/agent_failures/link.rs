@@ -22,7 +22,7 @@ impl Link {
     /// Returns a link to the server of a kubeconfig, and its URL.
     pub(super) fn to(kubeconfig: &Path) -> (Arc<Self>, String) {
         let text = std::fs::read_to_string(kubeconfig).unwrap();
-        let config: serde_json::Value = yaml_serde::from_str(&text).unwrap();
+        let config: serde_json::Value = windlass_files::yaml::read(&text).unwrap();
         let server = config["clusters"][0]["cluster"]["server"].as_str().unwrap();
         let server = server.replace("https://", "");
         let listener = TcpListener::bind("127.0.0.1:0").unwrap();

@@ -9,7 +9,7 @@ fn place(bed: &Bed, greeting: &str, revision: &str) {
     let annotations = json!({ "windlass.dev/revision": revision, "windlass.dev/author": MARKUP,
         "windlass.dev/message": format!("Say {greeting}"), "windlass.dev/link": "https://example.com/change" });
     let placement = pages::placement("pay", "strategy: {rollingUpdate: {maxUnavailable: 100%}}");
-    let mut placement: serde_json::Value = yaml_serde::from_str(&placement).unwrap();
+    let mut placement: serde_json::Value = windlass_files::yaml::read(&placement).unwrap();
     placement["metadata"]["annotations"] = annotations;
     let map = json!({ "apiVersion": "v1", "kind": "ConfigMap", "data": { "greeting": greeting },
         "metadata": { "name": "settings", "namespace": "pay" } });

@@ -305,6 +305,8 @@ impl<'a> Row<'a> {
 
 /// Objects as one file.
 pub(super) fn yaml(objects: &[Value]) -> String {
-    let documents = objects.iter().map(|it| yaml_serde::to_string(it).unwrap());
+    let documents = objects
+        .iter()
+        .map(|it| windlass_files::yaml::write(it).unwrap());
     Vec::from_iter(documents).join("---\n")
 }

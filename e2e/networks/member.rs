@@ -14,7 +14,7 @@ pub(super) fn one_connection_serves_a_member_and_is_replaced_when_silent(
     Fixture { hub, fleet, .. }: &Fixture,
 ) {
     let text = std::fs::read_to_string(fleet.kubeconfig(MEMBER)).unwrap();
-    let config: serde_json::Value = yaml_serde::from_str(&text).unwrap();
+    let config: serde_json::Value = windlass_files::yaml::read(&text).unwrap();
     let server = config["clusters"][0]["cluster"]["server"].as_str().unwrap();
     let balancer: Arc<Balancer> = Arc::default();
     let port = balancer.serve(server.replace("https://", ""));

@@ -22,7 +22,7 @@ impl Fleet {
     pub fn account_of(&self, plane: &str, namespace: &str, name: &str) -> PathBuf {
         let token = self.kubectl(plane, &format!("create token {name} -n {namespace}"));
         let admin = std::fs::read_to_string(self.kubeconfig(plane)).expect("it was written");
-        let mut config: serde_json::Value = yaml_serde::from_str(&admin).expect("it is YAML");
+        let mut config: serde_json::Value = windlass_files::yaml::read(&admin).expect("it is YAML");
         config["users"][0]["user"] = serde_json::json!({ "token": token.trim() });
         let path = self.kubeconfig(&format!("{plane}-{name}"));
         std::fs::write(&path, config.to_string()).expect("it can be written");

@@ -73,7 +73,7 @@ impl Fleet {
     #[must_use]
     pub fn admin_config(&self, plane: &str) -> Value {
         let text = std::fs::read_to_string(self.kubeconfig(plane)).expect("it was written");
-        yaml_serde::from_str(&text).expect("it is YAML")
+        windlass_files::yaml::read(&text).expect("it is YAML")
     }
 
     /// The keys `server` and `config` of Argo CD's Secret for a control plane.

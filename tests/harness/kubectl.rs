@@ -206,7 +206,7 @@ fn printed(object: &Value, output: &str) -> OrStderr<String> {
     }
     match output {
         "json" => serde_json::to_string_pretty(object).map_err(|error| error.to_string()),
-        "yaml" => yaml_serde::to_string(object).map_err(|error| error.to_string()),
+        "yaml" => windlass_files::yaml::write(object).map_err(|error| error.to_string()),
         "name" => {
             let items = object["items"]
                 .as_array()

@@ -86,7 +86,7 @@ impl Placement {
     /// If they are not YAML.
     pub fn fields(self, fields: &str) -> Self {
         let all: Map<String, Value> =
-            yaml_serde::from_str(&format!("{{{fields}}}")).expect("it is YAML");
+            windlass_files::yaml::read(&format!("{{{fields}}}")).expect("it is YAML");
         all.iter()
             .fold(self, |it, (key, value)| it.spec(&format!("{key}: {value}")))
     }

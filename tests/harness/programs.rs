@@ -7,7 +7,6 @@ use std::path::PathBuf;
 use std::process::{Child, Command, Output, Stdio};
 use std::time::Duration;
 
-use serde::Deserialize;
 use serde_json::Value;
 
 use crate::{root, time};
@@ -138,8 +137,8 @@ pub fn packaged(name: &str) -> PathBuf {
 /// If it is not YAML.
 #[must_use]
 pub fn documents(text: &str) -> Vec<Value> {
-    let all = yaml_serde::Deserializer::from_str(text)
-        .map(|document| Value::deserialize(document).expect("it is YAML"));
+    let all = windlass_files::documents(text)
+        .map(|it| windlass_files::yaml::read(it).expect("it is YAML"));
     all.filter(|document| !document.is_null()).collect()
 }
 

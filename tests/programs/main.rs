@@ -15,6 +15,7 @@ mod addon_repositories;
 mod chart;
 mod checks_prometheus;
 mod components_helm;
+mod kubectl_files;
 mod pages;
 mod plan;
 mod pull;
@@ -34,6 +35,7 @@ fn main() -> std::process::ExitCode {
         chart::tests(),
         checks_prometheus::tests(),
         components_helm::tests(),
+        kubectl_files::tests(),
         pages::tests(),
         plan::tests(),
         pull::tests(),

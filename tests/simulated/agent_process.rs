@@ -69,7 +69,7 @@ fn mounted(fleet: &Fleet) -> PathBuf {
 }
 
 fn read_kubeconfig(fleet: &Fleet, plane: &str) -> Value {
-    yaml_serde::from_str(&std::fs::read_to_string(fleet.kubeconfig(plane)).unwrap()).unwrap()
+    windlass_files::yaml::read(&std::fs::read_to_string(fleet.kubeconfig(plane)).unwrap()).unwrap()
 }
 
 /// A new token of the agent's account.

@@ -27,20 +27,15 @@
 pub(crate) mod crds_folder;
 pub mod hooks;
 
-use std::cell::Cell;
 use std::collections::{BTreeMap, BTreeSet, HashMap};
 
 use serde_json::{Map, Value};
 use windlass_api::addon::render::HookPolicy;
-use windlass_api::text;
 use windlass_cluster::discovery::KnownKind;
 use windlass_files::yaml;
 use windlass_objects::{ObjectId, chart_crds, is_cluster_scoped};
 
 use crate::render_error::{RenderError, RenderFault};
-
-/// The most keys and values of a render. This limits the hub's memory, because a value can take far more than its text.
-const MOST_VALUES: usize = 2_000_000;
 
 /// The identity of a rendered object.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
@@ -141,20 +136,12 @@ pub(crate) fn documents(output: &[u8]) -> Result<Vec<Document>, RenderError> {
     let text = std::str::from_utf8(output)
         .map_err(|_| object_rejected_error("the rendered chart is not UTF-8 text".to_owned()))?;
     let mut all = Vec::new();
-    let (left, values_left) = (Cell::new(yaml::LARGEST), Cell::new(MOST_VALUES));
+    let mut budget = yaml::Budget::default();
     for chunk in windlass_files::documents(text) {
         let source = source_template(chunk);
-        let values = yaml::read_counted(chunk, &left, &values_left).map_err(|error| {
-            let why = match yaml::exceeded_limit(&error, yaml::LARGEST) {
-                Some(why) => why,
-                None if values_left.get() == 0 => format!(
-                    "the rendered chart has more than {MOST_VALUES} keys and values; turn off a part of the chart"
-                ),
-                None => format!("not YAML: {}", text::shortened(&error.to_string(), 200)),
-            };
-            object_rejected_error(format!("{source}: {why}"))
-        })?;
-        for value in values.into_iter().flat_map(windlass_files::items) {
+        let value = yaml::read_within(chunk, &mut budget)
+            .map_err(|error| object_rejected_error(format!("{source}: {}", error.why)))?;
+        for value in windlass_files::items(value) {
             match value {
                 Value::Null => {}
                 Value::Object(object) if object.is_empty() => {}

@@ -201,8 +201,6 @@ pub(crate) async fn plan(
     namespace: String,
     filter: ApiFilter,
 ) -> Result<plan::View, Problem> {
-    /// Limits YAML nesting: parsing time is the text's length times its depth, and each level needs a bracket.
-    const MAX_BRACKETS: usize = 1000;
     /// The maximum size of a manifest in memory, after its aliases are expanded.
     const LARGEST: usize = 4 * 1024 * 1024;
     // Check access to the clusters first, so that unauthorized users can't make the process parse anything.
@@ -213,11 +211,6 @@ pub(crate) async fn plan(
     allowed
         .map_err(|error| Problem::of("memberclusters".to_owned(), &ApiError::from_kube(error)))?;
     let unusable = |why: String| Problem::Failed(format!("The manifest can't be used: {why}"));
-    if text.matches(['[', '{']).count() > MAX_BRACKETS {
-        return Err(unusable(format!(
-            "it has more than {MAX_BRACKETS} brackets; paste only the placement"
-        )));
-    }
     let parse = move || {
         windlass_files::values_within(&text, LARGEST)
             .and_then(|all| plan::files::Files::of(all, false))
@@ -258,5 +251,5 @@ pub(crate) async fn placement_manifest(
         "metadata": metadata,
         "spec": placement.spec,
     });
-    yaml_serde::to_string(&manifest).map_err(Problem::failed)
+    windlass_files::yaml::write(&manifest).map_err(Problem::failed)
 }

@@ -351,7 +351,7 @@ async fn preview(
 ) -> Result<PageContent, Problem> {
     let viewer = &visit.viewer;
     let fields = read_verified_form(body, LARGEST_MANIFEST, &viewer.form_token).await?;
-    let manifest = fields.get("manifest").trim_start_matches('\u{feff}');
+    let manifest = fields.get("manifest");
     let namespace = Some(&visit.route.namespace).filter(|namespace| !namespace.is_empty());
     let namespace = namespace
         .or(viewer.namespace.as_ref())

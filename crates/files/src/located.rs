@@ -9,7 +9,8 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::outline::{FieldLines, FieldPath, FieldStep};
-use super::{DocumentFormat, ParsedDocument};
+use super::stream::take_items;
+use super::yaml::YamlDocument;
 
 /// Where an object starts, and which item it is if its document is a list.
 #[derive(Clone, Debug)]
@@ -25,7 +26,7 @@ impl DocumentPosition {
     #[must_use]
     pub fn of_field(&self, path: &FieldPath) -> Self {
         Self {
-            line: self.fields.line_of(&path.0).unwrap_or(self.line),
+            line: self.fields.line_of(&path.0),
             ..self.clone()
         }
     }
@@ -120,14 +121,8 @@ pub fn read(file: &Path) -> Result<Vec<LocatedManifest>, String> {
     }
 }
 
-fn locate_objects(file: &Arc<Path>, document: ParsedDocument) -> Vec<LocatedManifest> {
-    let (text, first_line) = (&document.text, document.first_line);
-    let outlines = match document.format {
-        DocumentFormat::Json => FieldLines::of_json(text, first_line),
-        DocumentFormat::Yaml => FieldLines::of_yaml(text, first_line),
-    };
-    let start = first_line + super::count_preamble_lines(text);
-    let objects = split_lists(document.values, outlines);
+fn locate_objects(file: &Arc<Path>, document: YamlDocument) -> Vec<LocatedManifest> {
+    let objects = split_lists(vec![document.value], vec![document.lines]);
     let is_list = objects.len() > 1;
     let located = objects
         .into_iter()
@@ -135,7 +130,7 @@ fn locate_objects(file: &Arc<Path>, document: ParsedDocument) -> Vec<LocatedMani
         .map(|(at, (value, fields))| {
             let at = DocumentPosition {
                 file: Arc::clone(file),
-                line: fields.line.filter(|_| is_list).unwrap_or(start),
+                line: fields.line,
                 item: is_list.then_some(at),
                 fields: Arc::new(fields),
             };
@@ -149,7 +144,7 @@ fn split_lists(values: Vec<Value>, outlines: Vec<FieldLines>) -> Vec<(Value, Fie
     let (mut all, mut outlines) = (Vec::new(), outlines.into_iter());
     for mut value in values {
         let outline = outlines.next().unwrap_or_default();
-        match super::take_items(&mut value) {
+        match take_items(&mut value) {
             Some(items) => all.extend(split_lists(items, outline.into_items())),
             None if is_list_without_items(&value) => {}
             None => all.push((value, outline)),

@@ -122,9 +122,9 @@ impl EndpointClient {
     }
 
     /// The value of a key as text, without white space around it.
-    pub(crate) fn secret_text(&self, key: &str) -> Option<&str> {
-        let text = std::str::from_utf8(self.secret_value(key)?).ok()?;
-        Some(text.trim_start_matches('\u{feff}').trim()).filter(|it| !it.is_empty())
+    pub(crate) fn secret_text(&self, key: &str) -> Option<String> {
+        let text = windlass_files::text(self.data.get(key)?);
+        Some(text.trim().to_owned()).filter(|it| !it.is_empty())
     }
 
     /// Whether the key `headers` has this header.

@@ -515,7 +515,7 @@ fn decode_body(body: &Bytes) -> Result<Value, StatusError> {
         return Ok(object);
     }
     serde_json::from_slice(body)
-        .or_else(|error| yaml_serde::from_slice(body).map_err(|_| error))
+        .or_else(|error| windlass_files::yaml::read(&windlass_files::text(body)).map_err(|_| error))
         .map_err(|error| {
             StatusError::bad_request(format!("the object provided is unrecognized: {error}"))
         })

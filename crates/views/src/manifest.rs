@@ -74,7 +74,7 @@ fn yaml(id: &ManifestId, mut object: Value) -> String {
     object["apiVersion"] = json!(id.api_version());
     object["kind"] = json!(id.kind);
     object.sort_all_objects();
-    yaml_serde::to_string(&object).unwrap_or_default()
+    windlass_files::yaml::write(&object).unwrap_or_default()
 }
 
 #[cfg(test)]

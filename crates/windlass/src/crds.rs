@@ -10,7 +10,7 @@ pub(crate) fn files() -> Result<Vec<(String, String)>, Failure> {
         let (plural, group) = name.split_once('.').unwrap_or((name, ""));
         files.push((
             format!("{group}_{plural}.yaml"),
-            yaml_serde::to_string(&crd)?,
+            windlass_files::yaml::write_typed(&crd)?,
         ));
     }
     Ok(files)

@@ -121,7 +121,7 @@ impl SimulatedFleet {
             ..Workloads::default()
         });
         for (_, text) in crds::files()? {
-            let definition: Value = yaml_serde::from_str(&text)?;
+            let definition: Value = windlass_files::yaml::read(&text)?;
             hub.put(
                 "/apis/apiextensions.k8s.io/v1/customresourcedefinitions",
                 &definition,

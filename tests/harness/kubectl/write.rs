@@ -2,7 +2,6 @@
 
 use std::path::Path;
 
-use serde::Deserialize;
 use serde_json::{Value, json};
 use windlass_simulator::text;
 
@@ -28,9 +27,9 @@ fn documents(args: &Args, input: &str) -> OrStderr<Vec<Value>> {
 
 fn read(text: &str) -> OrStderr<Vec<Value>> {
     let mut found = Vec::new();
-    for document in yaml_serde::Deserializer::from_str(text) {
-        let document =
-            Value::deserialize(document).map_err(|error| format!("error parsing: {error}"))?;
+    for document in windlass_files::documents(text) {
+        let document = windlass_files::yaml::read(document)
+            .map_err(|error| format!("error parsing: {error}"))?;
         match document["items"].as_array() {
             Some(items) if document["kind"] == "List" => found.extend(items.iter().cloned()),
             _ if document.is_null() => {}
@@ -45,7 +44,7 @@ fn kustomized(folder: &Path) -> OrStderr<Vec<Value>> {
     let path = folder.join("kustomization.yaml");
     let text =
         std::fs::read_to_string(&path).map_err(|error| format!("{}: {error}", path.display()))?;
-    let list: Value = yaml_serde::from_str(&text).map_err(|error| error.to_string())?;
+    let list: Value = windlass_files::yaml::read(&text).map_err(|error| error.to_string())?;
     let mut found = Vec::new();
     for name in list["resources"]
         .as_array()
@@ -332,8 +331,8 @@ async fn places(server: &mut Server, args: &Args) -> OrStderr<Vec<String>> {
 
 pub(super) async fn patch(server: &mut Server, args: &Args, input: &str) -> OrStderr<String> {
     let patch = args.value("-p").unwrap_or(input);
-    let patch: Value =
-        yaml_serde::from_str(patch).map_err(|error| format!("the patch can't be read: {error}"))?;
+    let patch: Value = windlass_files::yaml::read(patch)
+        .map_err(|error| format!("the patch can't be read: {error}"))?;
     let type_ = match args.value("--type") {
         Some("json") => "application/json-patch+json",
         Some("merge") => MERGE,

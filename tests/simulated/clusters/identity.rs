@@ -137,7 +137,11 @@ fn hub_notices_credentials_that_were_edited_while_it_was_off() {
 
 fn swap_credentials(fleet: &Fleet) {
     let other = std::fs::read_to_string(fleet.kubeconfig("member-2")).unwrap();
-    store(fleet, "member-1", &yaml_serde::from_str(&other).unwrap());
+    store(
+        fleet,
+        "member-1",
+        &windlass_files::yaml::read(&other).unwrap(),
+    );
 }
 
 fn assert_swap_discards_proof(mut fleet: Fleet, swap: fn(&mut Fleet)) {

@@ -70,7 +70,7 @@ fn kubeconfig_secret(config: &Value) -> String {
     let metadata = json!({ "name": "east-kubeconfig", "namespace": "argocd" });
     secret(
         &metadata,
-        &[("value", &yaml_serde::to_string(config).unwrap())],
+        &[("value", &windlass_files::yaml::write(config).unwrap())],
     )
 }
 

@@ -46,7 +46,7 @@ fn contexts(fleet: &Fleet, planes: &[(&str, &str)]) -> String {
         contexts.push(json!({ "name": name, "context": { "cluster": name, "user": name } }));
     }
     let config = json!({ "clusters": clusters, "users": users, "contexts": contexts });
-    let text = yaml_serde::to_string(&config)
+    let text = windlass_files::yaml::write(&config)
         .unwrap()
         .replace('\n', "\r\n");
     let path = fleet.kubeconfig("all");

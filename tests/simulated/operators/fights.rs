@@ -72,7 +72,7 @@ fn windlass(fleet: &Fleet, app: &App, command: &str) -> Result<String, String> {
 fn take_advice(fleet: &Fleet, app: &mut App, message: &str) {
     let rule = message.split_once(", add ").unwrap().1;
     let rule = rule.strip_suffix(" to ignoreDifferences").unwrap();
-    app.strategy["ignoreDifferences"] = json!([yaml_serde::from_str::<Value>(rule).unwrap()]);
+    app.strategy["ignoreDifferences"] = json!([windlass_files::yaml::read(rule).unwrap()]);
     app.write(fleet);
 }
 

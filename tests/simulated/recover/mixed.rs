@@ -92,7 +92,7 @@ fn contexts(fleet: &Fleet) -> String {
         json!({"apiVersion": "v1", "kind": "Config", "clusters": [], "users": [], "contexts": []});
     for member in PULLING {
         let text = std::fs::read_to_string(fleet.kubeconfig(member)).unwrap();
-        let own: Value = yaml_serde::from_str(&text).unwrap();
+        let own: Value = windlass_files::yaml::read(&text).unwrap();
         let context = json!({"cluster": member, "user": member});
         for (list, entry) in [
             (

@@ -9,6 +9,7 @@ use std::fmt;
 use std::io::{self, BufRead, BufReader, Read};
 use std::rc::Rc;
 
+use encoding_rs_io::DecodeReaderBytesBuilder;
 use granit_parser::{ErrorKind, Event, InputIoError, Parser, ScalarStyle, ScanError};
 use serde::de::{DeserializeSeed, Deserializer, Error, MapAccess, SeqAccess, Visitor};
 
@@ -23,13 +24,16 @@ const DEEPEST: usize = 128;
 const REFERENCES: usize = 1000;
 /// Maximum total size of the anchored scalars that are stored for aliases, in bytes.
 const REMEMBERED: usize = 256 * 1024;
-const BYTE_ORDER_MARK: &[u8] = b"\xef\xbb\xbf";
 
 pub(super) fn parse_index_document(
     document: impl Read,
     index: &mut IndexParser<'_>,
 ) -> Result<(), IndexError> {
-    let mut document = BufReader::with_capacity(BUFFER, document);
+    let text = DecodeReaderBytesBuilder::new()
+        .utf8_passthru(true)
+        .strip_bom(true)
+        .build(document);
+    let mut document = BufReader::with_capacity(BUFFER, text);
     let first =
         peek_first_byte(&mut document).map_err(|error| IndexError::no_index(error.to_string()))?;
     match first {
@@ -43,9 +47,6 @@ pub(super) fn parse_index_document(
 /// Peeks at the first byte that is not whitespace. Whitespace in the same buffer is kept, because it may be
 /// indentation.
 fn peek_first_byte(document: &mut impl BufRead) -> io::Result<Option<u8>> {
-    if document.fill_buf()?.starts_with(BYTE_ORDER_MARK) {
-        document.consume(BYTE_ORDER_MARK.len());
-    }
     loop {
         let available = document.fill_buf()?;
         if available.is_empty() {

@@ -3,12 +3,10 @@
 //! Helm's output names the source of each file in a comment. But many files in `crds/` have such comments of their own,
 //! so the archive decides.
 
-use std::cell::Cell;
 use std::collections::HashMap;
 
 use serde_json::Value;
 use windlass_api::registry::keys;
-use windlass_files::yaml;
 use windlass_objects::chart_crds::source::{complete_mark, folder_mark, subchart_mark};
 use windlass_objects::fields::annotate;
 use windlass_status::Digest;
@@ -30,7 +28,6 @@ pub(crate) struct CrdsFolder {
 impl CrdsFolder {
     /// Takes note of one file of an archive. `depth` is the number of packed subcharts that it is in.
     pub(crate) fn read_file(&mut self, path: &str, content: &[u8], depth: usize) {
-        let content = content.strip_prefix(b"\xef\xbb\xbf").unwrap_or(content);
         let words = Vec::from_iter(path.split('/'));
         let (subchart, mut inner) = match (depth, words.as_slice()) {
             (0, [_, "charts", folder, rest @ ..]) | (1, [folder, rest @ ..]) => {
@@ -53,7 +50,7 @@ impl CrdsFolder {
         }
         if let ["crds", _, ..] = inner {
             // The render reports a broken file, unless Helm ignores it.
-            let found = documents(content).unwrap_or_default();
+            let found = documents(windlass_files::text(content).as_bytes()).unwrap_or_default();
             let entry = |it: &Document| (it.digest(), subchart.map(str::to_owned));
             self.objects.extend(found.iter().map(entry));
         }
@@ -97,8 +94,9 @@ impl Document {
 }
 
 fn read_mark(chart_file: &[u8]) -> Option<String> {
-    let text = std::str::from_utf8(chart_file).ok()?;
-    let chart = yaml::read(text, &Cell::new(yaml::LARGEST)).ok()?.pop()?;
+    let chart = windlass_files::values(&windlass_files::text(chart_file))
+        .ok()?
+        .pop()?;
     let [name, version] = ["name", "version"].map(|field| match &chart[field] {
         Value::String(text) => text.clone(),
         other => other.to_string(),

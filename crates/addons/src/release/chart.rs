@@ -125,8 +125,8 @@ impl ArchiveScan {
             }
             [.., "values.schema.json"] => {
                 self.has_schema = true;
-                let text = content.strip_prefix(b"\xef\xbb\xbf").unwrap_or(&content);
-                let Ok(mut schema) = serde_json::from_slice::<Value>(text) else {
+                let text = windlass_files::text(&content);
+                let Ok(mut schema) = serde_json::from_str::<Value>(&text) else {
                     self.ignored.insert(format!("{path}, which is not JSON"));
                     return Ok(b"{}".to_vec());
                 };

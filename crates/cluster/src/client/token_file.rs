@@ -38,9 +38,9 @@ impl TokenFile {
 
 fn read(path: &Path) -> Result<HeaderValue, String> {
     let fault = |why: &str| format!("the token file {} {why}", path.display());
-    let text =
-        std::fs::read_to_string(path).map_err(|why| fault(&format!("can't be read: {why}")))?;
-    let token = text.trim_start_matches('\u{feff}').trim();
+    let bytes = std::fs::read(path).map_err(|why| fault(&format!("can't be read: {why}")))?;
+    let text = windlass_files::text(&bytes);
+    let token = text.trim();
     if token.is_empty() {
         return Err(fault("is empty"));
     }

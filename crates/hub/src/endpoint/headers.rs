@@ -1,22 +1,22 @@
 //! The key `headers` of a Secret: a YAML or JSON map, as in Flux. An error never quotes it.
 
+use std::collections::BTreeMap;
+
 use http::{HeaderMap, HeaderName, HeaderValue};
-use serde_json::Value;
+use serde_saphyr::options::DuplicateKeyPolicy;
 use windlass_gates::check::is_reserved_header;
 
 const FORM: &str = "headers must have one header per line, such as X-Scope-OrgID: team";
 
 pub(super) fn parse(bytes: &[u8]) -> Result<HeaderMap, String> {
-    let text = std::str::from_utf8(bytes)
-        .map_err(|_| FORM)?
-        .trim_start_matches('\u{feff}');
+    let options = serde_saphyr::options! {
+        duplicate_keys: DuplicateKeyPolicy::LastWins,
+        null_as_string: true,
+    };
     // Reading texts keeps values such as 0123 or 1.10 as they are.
-    let entries: Option<serde_json::Map<String, Value>> = serde_json::from_str(text).ok();
-    let entries: Option<std::collections::BTreeMap<String, String>> = match entries {
-        Some(entries) => yaml_serde::from_str(&Value::from(entries).to_string()),
-        None => yaml_serde::from_str(text),
-    }
-    .map_err(|_| FORM)?;
+    let entries: Option<BTreeMap<String, String>> =
+        serde_saphyr::from_str_with_options(&windlass_files::text(bytes), options)
+            .map_err(|_| FORM)?;
     let mut headers = HeaderMap::new();
     for (name, value) in entries.unwrap_or_default() {
         let name = HeaderName::try_from(name).map_err(|_| FORM)?;

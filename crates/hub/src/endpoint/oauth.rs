@@ -106,9 +106,9 @@ impl EndpointClient {
             self.secret_text(key)
                 .ok_or(format!("the Secret has no key {key}; add it"))
         });
-        let url =
-            Url::parse(url?).map_err(|_| "the Secret's tokenURL is not a valid URL; correct it")?;
-        let (id, secret) = (id?, secret?);
+        let url = Url::parse(&url?)
+            .map_err(|_| "the Secret's tokenURL is not a valid URL; correct it")?;
+        let (id, secret) = (&*id?, &*secret?);
         let mut form = form_urlencoded::Serializer::new(String::new());
         form.append_pair("grant_type", "client_credentials");
         if let Some(scopes) = self.secret_text("scopes") {

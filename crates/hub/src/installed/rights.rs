@@ -153,8 +153,10 @@ fn rights_of(rule: &ResourceRule, namespace: Option<&str>) -> Vec<Right> {
 /// The rights that every hub needs. The manifests are part of the program, and a test shows that all their
 /// documents can be read.
 fn needed() -> BTreeSet<Right> {
-    let documents = yaml_serde::Deserializer::from_str(MANIFESTS);
-    let roles = documents.map_while(|document| Role::deserialize(document).ok());
+    let documents = windlass_files::values(MANIFESTS).unwrap_or_default();
+    let roles = documents
+        .into_iter()
+        .map_while(|document| Role::deserialize(document).ok());
     let mut rights = BTreeSet::new();
     // The hub has that role only to pass it on to agents.
     for role in roles.filter(|role| role.metadata.name.as_deref() != Some("windlass-hub-agents")) {
@@ -207,7 +209,7 @@ mod tests {
 
     #[test]
     fn every_document_of_the_manifests_can_be_read() {
-        for document in yaml_serde::Deserializer::from_str(MANIFESTS) {
+        for document in windlass_files::values(MANIFESTS).unwrap() {
             Role::deserialize(document).unwrap();
         }
     }

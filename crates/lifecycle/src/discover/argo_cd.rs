@@ -21,8 +21,7 @@ pub(crate) const SELECTOR: &str = "argocd.argoproj.io/secret-type=cluster";
 pub(crate) fn secret_value(secret: &DynamicObject, key: &str) -> String {
     let encoded = secret.data["data"][key].as_str().unwrap_or_default();
     let bytes = STANDARD.decode(encoded).unwrap_or_default();
-    let text = String::from_utf8_lossy(&bytes);
-    text.trim_start_matches('\u{feff}').trim().to_owned()
+    windlass_files::text(&bytes).trim().to_owned()
 }
 
 /// Replaces the credentials with their fingerprint, so that no cache has them.

@@ -48,7 +48,7 @@ mod tests {
     #[test]
     fn example_role_grants_exactly_the_required_rights() {
         let text = include_str!("../../../../docs/examples/drain-rights.yaml");
-        let role: serde_json::Value = yaml_serde::from_str(text).unwrap();
+        let role: serde_json::Value = windlass_files::yaml::read(text).unwrap();
         let words = |value: &serde_json::Value| -> Vec<String> {
             let list = value.as_array().unwrap().iter();
             list.map(|word| word.as_str().unwrap().to_owned()).collect()

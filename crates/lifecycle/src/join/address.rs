@@ -85,13 +85,13 @@ pub(super) fn read_ca_file(flag: &str, file: Option<&Path>) -> Result<Option<Str
 
 /// Validates a PEM file. It appears in the cluster's status, so it must not contain a key.
 fn validate_pem_certificates(file: &[u8]) -> Result<Vec<u8>, String> {
-    let pem = file.strip_prefix(b"\xEF\xBB\xBF").unwrap_or(file);
-    if String::from_utf8_lossy(pem).contains("PRIVATE KEY-----") {
+    let pem = windlass_files::text(file);
+    if pem.contains("PRIVATE KEY-----") {
         return Err("the file contains a private key; pass only the certificates".into());
     }
-    let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(pem).collect();
+    let found: Result<Vec<_>, _> = CertificateDer::pem_slice_iter(pem.as_bytes()).collect();
     match found {
-        Ok(found) if !found.is_empty() => Ok(pem.to_vec()),
+        Ok(found) if !found.is_empty() => Ok(pem.as_bytes().to_vec()),
         _ => Err("the file must contain certificates in PEM format".into()),
     }
 }

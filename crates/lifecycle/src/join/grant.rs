@@ -95,7 +95,7 @@ impl<'a> AccessGrant<'a> {
     ) -> Result<String, Failure> {
         let (name, member) = (self.name, &self.candidate.member);
         if joining.verbosity == Verbosity::Rights {
-            let rules = yaml_serde::to_string(&self.rules)?;
+            let rules = windlass_files::yaml::write_typed(&self.rules)?;
             print_line(&format!(
                 "{name}: rights of the hub on this cluster:\n{}",
                 rules.trim_end()

@@ -272,7 +272,7 @@ impl<'a> AgentInstaller<'a> {
             || (self.target.as_ref()).is_some_and(|target| target.earlier.is_none());
         let arrival = AgentJoinWaiter::prepare(hub, name, is_new).await?;
         if self.request.verbosity == Verbosity::Rights {
-            let rules = yaml_serde::to_string(&self.rules)?;
+            let rules = windlass_files::yaml::write_typed(&self.rules)?;
             self.request.print(&format!(
                 "{name}: rights of the agent on this cluster:\n{}",
                 rules.trim_end()
@@ -300,7 +300,7 @@ impl<'a> AgentInstaller<'a> {
         let mut text = String::new();
         for object in agent.objects()?.iter().chain(&manifests::guard_policy()) {
             text.push_str("---\n");
-            text.push_str(&manifests::as_yaml(object)?);
+            text.push_str(&windlass_files::yaml::write(object)?);
         }
         stdio::print(&text)?;
         self.request.print(&format!(

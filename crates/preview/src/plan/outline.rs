@@ -31,7 +31,7 @@ pub(crate) fn manifests_section(outline: &Outline) -> Result<String, Failure> {
         text += &format!("  {}\n", line(&id_of(id).to_string()));
     }
     for manifest in outline.manifests.iter().flatten() {
-        text += &format!("---\n{}", yaml_serde::to_string(manifest)?);
+        text += &format!("---\n{}", windlass_files::yaml::write(manifest)?);
     }
     Ok(text)
 }

@@ -169,7 +169,7 @@ pub fn of_variant(variant: &Variant, clusters: &[Cluster]) -> String {
     let mut text = format!("on {}:\n", names(&variant.clusters));
     if let Some(manifests) = &variant.manifests {
         for manifest in manifests {
-            let yaml = yaml_serde::to_string(manifest).unwrap_or_default();
+            let yaml = windlass_files::yaml::write(manifest).unwrap_or_default();
             let _ = writeln!(text, "---\n{}", yaml.trim_end());
         }
         return text;

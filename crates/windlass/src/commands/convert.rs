@@ -32,7 +32,7 @@ pub(crate) fn run(args: &ConvertArgs) -> Result<(), Failure> {
             eprintln!("windlass: {name}: {field} has no counterpart and is left out");
         }
         for object in converted.objects {
-            text += &format!("---\n{}", yaml_serde::to_string(&object)?);
+            text += &format!("---\n{}", windlass_files::yaml::write(&object)?);
         }
     }
     stdio::print(&text)

@@ -44,9 +44,10 @@ impl Output {
     }
 }
 
-/// Converts JSON to YAML. Serializing a view directly would turn its enums into YAML tags.
+/// Converts JSON to YAML, and keeps the order of its fields.
 pub(crate) fn json_to_yaml(json: &str) -> Result<String, Failure> {
-    Ok(yaml_serde::to_string(&serde_json::from_str::<
-        yaml_serde::Value,
-    >(json)?)?)
+    let mut fields = serde_json::Deserializer::from_str(json);
+    Ok(windlass_files::yaml::write_typed(
+        &serde_transcode::Transcoder::new(&mut fields),
+    )?)
 }

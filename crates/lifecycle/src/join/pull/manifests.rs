@@ -192,25 +192,3 @@ fn protect_from_pruning(mut object: Value) -> Value {
     annotations["helm.sh/resource-policy"] = json!("keep");
     object
 }
-
-/// An object as YAML. Unlike the serializer, kubectl takes some names for booleans unless they are quoted.
-pub(super) fn as_yaml(object: &Value) -> Result<String, yaml_serde::Error> {
-    let quoted = |line: &str| match line.rsplit_once(": ") {
-        Some((key, word @ ("y" | "n" | "yes" | "no" | "on" | "off"))) => {
-            format!("{key}: '{word}'\n")
-        }
-        _ => format!("{line}\n"),
-    };
-    Ok(yaml_serde::to_string(object)?.lines().map(quoted).collect())
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn name_that_looks_like_a_boolean_is_quoted() {
-        let object = json!({ "a": "no", "b": "north", "c": false });
-        assert_eq!(as_yaml(&object).unwrap(), "a: 'no'\nb: north\nc: false\n");
-    }
-}

@@ -1,7 +1,5 @@
 //! The flag `--set`, which changes one field of a placement.
 
-use std::cell::Cell;
-
 use serde_json::{Map, Value};
 use windlass_files::yaml;
 use windlass_frontend::Failure;
@@ -12,9 +10,7 @@ pub(super) fn apply_set_flag(manifest: &mut Value, change: &str) -> Result<(), F
     let (path, text) = change
         .split_once('=')
         .ok_or_else(|| wrong("write PATH=VALUE"))?;
-    let left = Cell::new(yaml::LARGEST);
-    let value = yaml::read(text, &left).map_err(|error| wrong(&error.to_string()))?;
-    let mut value = value.into_iter().next().unwrap_or_default();
+    let mut value = yaml::read(text).map_err(|error| wrong(&error.why))?;
     let steps =
         parse_path(path).ok_or_else(|| wrong("write the path as spec.policy.clusterNames[0]"))?;
     let is = |at: usize, name: &str| matches!(steps.get(at), Some(SetPathSegment::Field(it)) if it == name);
