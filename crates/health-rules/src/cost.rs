@@ -1,8 +1,11 @@
-//! The budget of an evaluation. Work is paid for before it is done, so the budget limits both time and memory.
+//! The budget of an evaluation. A value is paid for before it is read, and right after it is copied. So the budget
+//! limits both time and memory.
 
 use std::fmt;
+use std::sync::atomic::{AtomicUsize, Ordering};
 
-use crate::value::Value;
+use cel::common::types::{CelBytes, CelList, CelMap, CelOptional, CelString};
+use cel::common::value::Val;
 
 /// How many steps the expressions of a rule may take together for one object.
 const STEPS: usize = 200_000;
@@ -40,41 +43,37 @@ impl fmt::Display for EvalError {
 }
 
 /// The steps that are left.
-pub(crate) struct CostBudget(usize);
+#[derive(Debug)]
+pub(crate) struct CostBudget(AtomicUsize);
 
 impl CostBudget {
     pub(crate) const fn new() -> Self {
-        Self(STEPS)
+        Self(AtomicUsize::new(STEPS))
     }
 
     /// Pays for steps. After one failure, all later calls fail.
-    pub(crate) fn spend(&mut self, steps: usize) -> Result<(), EvalError> {
-        let left = self.0.checked_sub(steps.max(1));
-        self.0 = left.unwrap_or(0);
+    pub(crate) fn spend(&self, steps: usize) -> Result<(), EvalError> {
+        let left = self.0.load(Ordering::Relaxed).checked_sub(steps.max(1));
+        self.0.store(left.unwrap_or(0), Ordering::Relaxed);
         left.map(drop).ok_or(EvalError::TooExpensive)
     }
+}
 
-    /// Pays for reading or copying a whole value, and returns the price.
-    pub(crate) fn charge_for_value(&mut self, value: &Value) -> Result<usize, EvalError> {
-        let before = self.0;
-        self.spend(1 + value.byte_len() / BYTES_PER_STEP)?;
-        match value {
-            Value::List(items) => {
-                for item in items.iter() {
-                    self.charge_for_value(item)?;
-                }
-            }
-            Value::Map(map) => {
-                for (key, item) in map.entries() {
-                    self.charge_for_value(key)?;
-                    self.charge_for_value(item)?;
-                }
-            }
-            Value::Optional(Some(inner)) => {
-                self.charge_for_value(inner)?;
-            }
-            _ => {}
-        }
-        Ok(before - self.0)
+/// The steps that it takes to read or copy a whole value.
+pub(crate) fn price_of(value: &dyn Val) -> usize {
+    1 + if let Some(list) = value.downcast_ref::<CelList>() {
+        list.inner().iter().map(|it| price_of(&**it)).sum()
+    } else if let Some(map) = value.downcast_ref::<CelMap>() {
+        let entries = map.inner().iter();
+        entries
+            .map(|(key, it)| price_of(key.inner()) + price_of(&**it))
+            .sum()
+    } else if let Some(optional) = value.downcast_ref::<CelOptional>() {
+        optional.option().map_or(0, price_of)
+    } else if let Some(bytes) = value.downcast_ref::<CelBytes>() {
+        bytes.inner().len() / BYTES_PER_STEP
+    } else {
+        let text = value.downcast_ref::<CelString>();
+        text.map_or(0, |it| it.inner().len() / BYTES_PER_STEP)
     }
 }

@@ -1,299 +1,264 @@
-//! Evaluates expressions for one object, within one budget.
+//! Runs the steps of a rule for one object, within one budget.
 
+use std::any::Any;
 use std::collections::HashMap;
+use std::mem::replace;
 use std::sync::Arc;
 
+use cel::common::types::{
+    CelBool, CelDouble, CelDuration, CelInt, CelList, CelMap, CelMapKey, CelNull, CelOptional,
+    CelString, DYN_TYPE, Type,
+};
+use cel::common::value::{CowVal, StaticVal, Val};
+use cel::{Context, ExecutionError, FunctionContext};
 use kube_core::DynamicObject;
+use parking_lot::Mutex;
 use serde_json::Value as Json;
-use windlass_api::text;
 use windlass_objects::manifest::ManifestId;
 
-use crate::cost::{CostBudget, EvalError};
-use crate::functions;
-use crate::tree::{ComprehensionKind, FieldAccessMode, Node};
-use crate::value::{CelMap, Value};
+use crate::cost::{CostBudget, EvalError, price_of};
+use crate::functions::{self, LIBRARY};
+use crate::steps::{Program, STEP, Step, StepWork, Steps, Usage};
 
-type EvalResult<T = Value> = Result<T, EvalError>;
+/// The variable with the [`StepRunner`]. No expression can name it.
+const RUNNER: &str = "@runner";
+/// The stack that one step may need in an unoptimised build, and what it gets if less is left.
+const STACK_PER_STEP: usize = 1 << 20;
+const MORE_STACK: usize = 8 << 20;
+
+type EvalResult<'b, 'v> = Result<CowVal<'b, 'v>, EvalError>;
 
 /// The evaluation of a rule for one object.
 pub(crate) struct Evaluation<'a> {
     id: &'a ManifestId,
     object: &'a DynamicObject,
-    /// The top-level fields that have been read. The others are never converted.
-    roots: HashMap<&'a str, Value>,
-    variables: Vec<Value>,
-    budget: CostBudget,
+    context: Context<'a, 'static>,
 }
 
 impl<'a> Evaluation<'a> {
-    pub(crate) fn new(id: &'a ManifestId, object: &'a DynamicObject) -> Self {
+    pub(crate) fn new(steps: &Arc<Steps>, id: &'a ManifestId, object: &'a DynamicObject) -> Self {
+        let mut context = Context::with_env(Arc::clone(&LIBRARY));
+        let runner = StepRunner {
+            steps: Arc::clone(steps),
+            budget: CostBudget::new(),
+            fault: Mutex::new(None),
+        };
+        context.add_variable_as_val(RUNNER, Box::new(runner));
+        let callback: Callback = Box::new(call_back);
+        // This fails only if the library has a function of that name.
+        let _ = context.add_function(STEP, callback);
         Self {
             id,
             object,
-            roots: HashMap::new(),
-            variables: Vec::new(),
-            budget: CostBudget::new(),
+            context,
         }
     }
 
-    pub(crate) fn eval_bool(&mut self, node: &'a Node) -> EvalResult<bool> {
-        match self.eval(node)? {
-            Value::Bool(value) => Ok(value),
-            _ => Err(EvalError::NotBoolean),
-        }
-    }
-
-    fn eval(&mut self, node: &'a Node) -> EvalResult {
-        self.budget.spend(1)?;
-        match node {
-            Node::Literal(value) => Ok(value.clone()),
-            Node::Root(name, fallback) => self
-                .eval_root_field(name)
-                .or_else(|missing| fallback.clone().ok_or(missing)),
-            Node::Variable(index) => Ok(self.variables[*index].clone()),
-            Node::Get(parts, access) => self.eval_access(node, parts, *access),
-            Node::Logic(sides, decisive) => {
-                combine_logical_operands(*decisive, sides.iter().map(|side| self.eval_bool(side)))
-            }
-            Node::If(parts) => {
-                let [condition, yes, no] = &**parts;
-                let branch = if self.eval_bool(condition)? { yes } else { no };
-                self.eval(branch)
-            }
-            Node::Fallback(parts, unwraps) => self.eval_optional_or(parts, *unwraps),
-            Node::List(items) => self.eval_list(items),
-            Node::Map(entries) => self.eval_map(entries),
-            Node::Loop(parts, kind) => self.eval_loop(parts, *kind),
-            Node::Matches(text, pattern) => match self.eval(text)? {
-                Value::String(text) => pattern.is_match(&text, &mut self.budget).map(Value::Bool),
-                _ => Err(EvalError::Arguments("matches")),
-            },
-            Node::Call(name, args) => {
-                let args = args.iter().map(|arg| self.eval(arg));
-                let args = args.collect::<EvalResult<Vec<_>>>()?;
-                functions::call(name, &args, &mut self.budget)
-            }
-        }
-    }
-
-    fn eval_root_field(&mut self, name: &'a str) -> EvalResult {
-        if let Some(known) = self.roots.get(name) {
-            return Ok(known.clone());
-        }
-        let value = match name {
-            // The items of a list have no type of their own.
-            "apiVersion" => Some(self.id.api_version().into()),
-            "kind" => Some(self.id.kind.as_str().into()),
-            "metadata" => serde_json::to_value(&self.object.metadata)
-                .ok()
-                .as_ref()
-                .map(from_json),
-            _ => self.object.data.get(name).map(from_json),
-        };
-        let value = value.ok_or_else(|| EvalError::Missing(text::shortened(name, LONGEST_PATH)))?;
-        self.roots.insert(name, value.clone());
-        Ok(value)
-    }
-
-    fn eval_access(
-        &mut self,
-        node: &Node,
-        [container, key]: &'a [Node; 2],
-        access: FieldAccessMode,
-    ) -> EvalResult {
-        let (container, key) = (self.eval(container)?, self.eval(key)?);
-        self.budget.charge_for_value(&key)?;
-        // After one optional step, the rest of a path is optional, too.
-        let inner = container.as_optional();
-        let is_required = access == FieldAccessMode::Required && inner.is_none();
-        let found = match (inner.unwrap_or(Some(&container)), &key) {
-            (Some(_), _) if !is_required && !key.is_lookup_key() => {
-                return Err(EvalError::Arguments("an index"));
-            }
-            (Some(Value::Map(map)), _) => map.get(&key),
-            (Some(Value::List(items)), _) => {
-                let index = key.as_integer().and_then(|it| i64::try_from(it).ok());
-                let index = index.ok_or(EvalError::Arguments("an index"))?;
-                let item = usize::try_from(index).ok().and_then(|it| items.get(it));
-                if item.is_none() && is_required {
-                    return Err(EvalError::Arguments("an index"));
-                }
-                item
-            }
-            // A null is present, so only `.?` and `has` get past it.
-            (Some(Value::Null), _) if access == FieldAccessMode::Required => {
-                return Err(missing_field_error(node));
-            }
-            (None | Some(Value::Null), _) => None,
-            _ => return Err(EvalError::Arguments("a field access")),
-        };
-        match (access, found) {
-            (FieldAccessMode::Test, _) => Ok(found.is_some().into()),
-            _ if !is_required => Ok(Value::optional(found.cloned())),
-            (_, Some(found)) => Ok(found.clone()),
-            (_, None) => Err(missing_field_error(node)),
-        }
-    }
-
-    fn eval_optional_or(&mut self, [first, second]: &'a [Node; 2], unwraps: bool) -> EvalResult {
-        let first = self.eval(first)?;
-        match first.as_optional() {
-            Some(Some(value)) if unwraps => Ok(value.clone()),
-            Some(Some(_)) => Ok(first),
-            Some(None) => self.eval(second),
-            None => Err(EvalError::Arguments(if unwraps { "orValue" } else { "or" })),
-        }
-    }
-
-    /// The value of an item of a list or a map; none if it is optional and absent.
-    fn eval_item(&mut self, node: &'a Node, is_optional: bool) -> EvalResult<Option<Value>> {
-        let value = self.eval(node)?;
-        match is_optional {
-            true => Ok(value
-                .as_optional()
-                .ok_or(EvalError::Arguments("?"))?
-                .cloned()),
-            false => Ok(Some(value)),
-        }
-    }
-
-    fn eval_list(&mut self, items: &'a [(Node, bool)]) -> EvalResult {
-        let mut list = Vec::new();
-        for (item, is_optional) in items {
-            list.extend(self.eval_item(item, *is_optional)?);
-        }
-        Ok(Value::List(list.into()))
-    }
-
-    fn eval_map(&mut self, entries: &'a [(Node, Node, bool)]) -> EvalResult {
-        let mut map = CelMap::default();
-        for (key, value, is_optional) in entries {
-            let key = self.eval(key)?;
-            self.budget.charge_for_value(&key)?;
-            if let Some(value) = self.eval_item(value, *is_optional)?
-                && !map.insert(key, value)
+    pub(crate) fn is_true(&mut self, program: &Program) -> Result<bool, EvalError> {
+        for name in &program.names {
+            if self.context.get_variable(name).is_none()
+                && let Some(field) = self.top_level_field(name)
             {
-                return Err(EvalError::Key);
+                self.context.add_variable_as_val(name, field);
             }
         }
-        Ok(Value::Map(map.into()))
+        let runner = StepRunner::of(&self.context).ok_or(EvalError::NotBoolean)?;
+        let value = runner.run(program.step, &self.context)?;
+        Ok(value
+            .downcast_ref::<CelBool>()
+            .is_some_and(|it| *it.inner()))
     }
 
-    /// The items that a macro visits. Keys are sorted, so that the same object always has the same result.
-    fn eval_loop_range(
-        &mut self,
-        node: &'a Node,
-        kind: ComprehensionKind,
-    ) -> EvalResult<Arc<[Value]>> {
-        let wrong = Err(EvalError::Arguments("a macro"));
-        match (self.eval(node)?, kind) {
-            (range, ComprehensionKind::OptMap | ComprehensionKind::OptFlatMap) => range
-                .as_optional()
-                .map_or(wrong, |inner| Ok(inner.into_iter().cloned().collect())),
-            (Value::List(items), _) => Ok(items),
-            (Value::Map(map), _) => {
-                for (key, _) in map.entries() {
-                    self.budget.charge_for_value(key)?;
-                }
-                Ok(map.sorted_keys().cloned().collect())
-            }
-            _ => wrong,
-        }
+    fn top_level_field(&self, name: &str) -> Option<Box<dyn Val>> {
+        Some(match name {
+            // The items of a list have no type of their own.
+            "apiVersion" => from_json(&self.id.api_version().into()),
+            "kind" => from_json(&self.id.kind.as_str().into()),
+            "metadata" => from_json(&serde_json::to_value(&self.object.metadata).ok()?),
+            _ => from_json(self.object.data.get(name)?),
+        })
     }
+}
 
-    fn eval_loop(&mut self, [range, body]: &'a [Node; 2], kind: ComprehensionKind) -> EvalResult {
-        let items = self.eval_loop_range(range, kind)?;
-        let mut results = items.iter().map(|item| {
-            self.variables.push(item.clone());
-            let result = self.eval(body);
-            self.variables.pop();
-            result
-        });
-        let boolean = |result: EvalResult| match result? {
-            Value::Bool(value) => Ok(value),
-            _ => Err(EvalError::NotBoolean),
+type Callback = Box<
+    dyn for<'b, 'v> Fn(&mut FunctionContext<'b, 'v>) -> Result<CowVal<'b, 'v>, ExecutionError>
+        + Send
+        + Sync,
+>;
+
+/// The function [`STEP`]. The library's error only says that there is one, and the runner keeps what it is.
+fn call_back<'b, 'v>(call: &mut FunctionContext<'b, 'v>) -> Result<CowVal<'b, 'v>, ExecutionError> {
+    let step = call.args.first().and_then(|it| it.downcast_ref::<CelInt>());
+    let (Some(runner), Some(step)) = (StepRunner::of(call.ptx), step) else {
+        return Err(ExecutionError::Interrupted);
+    };
+    let result = runner.run(*step.inner() as usize, call.ptx);
+    result.map_err(|new| {
+        let error = match new {
+            EvalError::TooExpensive => ExecutionError::Interrupted,
+            _ => ExecutionError::InternalError(String::new()),
         };
-        match kind {
-            ComprehensionKind::All | ComprehensionKind::Exists => {
-                combine_logical_operands(kind == ComprehensionKind::Exists, results.map(boolean))
+        // A missing field counts least, because a rule may go on after it.
+        let mut fault = runner.fault.lock();
+        match (&*fault, &new) {
+            (Some(_), EvalError::Missing(_)) => {}
+            (None | Some(EvalError::Missing(_)), _) | (_, EvalError::TooExpensive) => {
+                *fault = Some(new);
             }
-            ComprehensionKind::ExistsOne => {
-                let ones = results.map(|result| boolean(result).map(i64::from));
-                ones.sum::<EvalResult<i64>>().map(|sum| (sum == 1).into())
+            (Some(_), _) => {}
+        }
+        error
+    })
+}
+
+#[derive(Debug)]
+struct StepRunner {
+    steps: Arc<Steps>,
+    budget: CostBudget,
+    /// The worst error among the parts of the node that the library is evaluating.
+    fault: Mutex<Option<EvalError>>,
+}
+
+impl StepRunner {
+    fn of<'b>(context: &'b Context<'_, '_>) -> Option<&'b Self> {
+        match context.get_variable(RUNNER)? {
+            CowVal::Borrowed(runner) => runner.downcast_ref(),
+            CowVal::Owned(_) => None,
+        }
+    }
+
+    fn run<'b, 'v>(&'b self, step: usize, context: &'b Context<'_, 'v>) -> EvalResult<'b, 'v> {
+        let step = &self.steps.all[step];
+        let value = stacker::maybe_grow(STACK_PER_STEP, MORE_STACK, || self.work(step, context))?;
+        let is_map = value.downcast_ref::<CelMap>().is_some();
+        let is_read = match step.usage {
+            Usage::Read => true,
+            Usage::Searched | Usage::Range => !is_map,
+            _ => false,
+        };
+        self.budget.spend(if is_read || value.is_owned() {
+            price_of(&*value)
+        } else {
+            1
+        })?;
+        match step.usage {
+            Usage::Condition if value.downcast_ref::<CelBool>().is_none() => {
+                Err(EvalError::NotBoolean)
             }
-            ComprehensionKind::Concat => {
-                let mut all = Vec::new();
-                for result in results {
-                    if let Value::List(items) = result? {
-                        all.extend(items.iter().cloned());
-                    }
+            Usage::Container | Usage::OptionalContainer => as_container(value, step.usage),
+            Usage::Range if is_map => self.sorted_keys(&*value),
+            _ => Ok(value),
+        }
+    }
+
+    fn work<'b, 'v>(&'b self, step: &'b Step, context: &'b Context<'_, 'v>) -> EvalResult<'b, 'v> {
+        self.budget.spend(1)?;
+        let missing = || EvalError::Missing(step.path.clone());
+        match &step.work {
+            StepWork::Library(node, failure) => {
+                let outer = self.fault.lock().take();
+                let result = cel::Value::resolve_val(node, context);
+                let of_part = replace(&mut *self.fault.lock(), outer);
+                match (result, of_part) {
+                    (Ok(value), _) if !is_overflow(&*value) => Ok(value),
+                    (Err(_), Some(fault)) => Err(fault),
+                    (Err(ExecutionError::NoSuchKey(_)), None) => Err(missing()),
+                    _ => Err(failure.clone()),
                 }
-                Ok(Value::List(all.into()))
             }
-            ComprehensionKind::OptMap => results.next().transpose().map(Value::optional),
-            ComprehensionKind::OptFlatMap => {
-                results.next().unwrap_or_else(|| Ok(Value::optional(None)))
+            StepWork::Variable(name) => context.get_variable(name).ok_or_else(missing),
+            StepWork::Call(name, arguments) => {
+                let values = arguments.iter().map(|it| self.run(*it, context));
+                functions::call(name, values.collect::<Result<_, _>>()?, &self.budget)
+            }
+            StepWork::Fallback(name, [first, second]) => {
+                let first = self.run(*first, context)?;
+                let optional = first.downcast_ref::<CelOptional>();
+                match optional.ok_or(EvalError::Arguments(name))?.option() {
+                    None => self.run(*second, context),
+                    Some(_) if *name == "or" => Ok(first),
+                    Some(_) => functions::call("value", vec![first], &self.budget),
+                }
+            }
+            StepWork::Matches(text, pattern) => {
+                let text = self.run(*text, context)?;
+                let text = text
+                    .downcast_ref::<CelString>()
+                    .ok_or(EvalError::Arguments("matches"))?;
+                Ok(CowVal::owned(CelBool::from(
+                    pattern.is_match(text.inner(), &self.budget)?,
+                )))
             }
         }
     }
-}
 
-/// Combines the operands of `||` (`decisive` is true) or `&&`. In CEL, a decisive operand hides the errors of the
-/// others. Among errors, a missing field counts least, because a rule may go on after it.
-fn combine_logical_operands(
-    decisive: bool,
-    operands: impl Iterator<Item = EvalResult<bool>>,
-) -> EvalResult {
-    let mut fault = None;
-    for operand in operands {
-        match (operand, &fault) {
-            (Ok(value), _) if value == decisive => return Ok(value.into()),
-            (Err(EvalError::TooExpensive), _) => return Err(EvalError::TooExpensive),
-            (Err(EvalError::Missing(_)), Some(_)) | (Ok(_), _) => {}
-            (Err(new), None | Some(EvalError::Missing(_))) => fault = Some(new),
-            (Err(_), Some(_)) => {}
-        }
+    /// The library visits keys in random order. The same object must always have the same result.
+    fn sorted_keys<'b, 'v>(&self, map: &(dyn Val + 'v)) -> EvalResult<'b, 'v> {
+        let map = map.downcast_ref::<CelMap>();
+        let mut keys = Vec::from_iter(map.into_iter().flat_map(|it| it.inner().keys()));
+        self.budget
+            .spend(keys.iter().map(|it| price_of(it.inner())).sum())?;
+        keys.sort_unstable();
+        Ok(functions::list(keys.into_iter().map(CelMapKey::inner)))
     }
-    fault.map_or(Ok(Value::Bool(!decisive)), Err)
 }
 
-/// Maximum length of a field's path in a message, in bytes.
-const LONGEST_PATH: usize = 120;
-
-fn missing_field_error(field: &Node) -> EvalError {
-    EvalError::Missing(text::shortened(&field_path(field), LONGEST_PATH))
+/// As in Flux, a duration has 64 bits of nanoseconds. The library allows more.
+fn is_overflow(value: &dyn Val) -> bool {
+    let duration = value.downcast_ref::<CelDuration>();
+    duration.is_some_and(|it| it.inner().num_nanoseconds().is_none())
 }
 
-/// The path of a field as the expression spells it. A computed key is left out, because it comes from the object.
-fn field_path(node: &Node) -> String {
-    match node {
-        Node::Root(name, _) => name.clone(),
-        Node::Get(parts, _) => match (field_path(&parts[0]), &parts[1]) {
-            (start, Node::Literal(Value::String(field))) if start.is_empty() => field.to_string(),
-            (start, Node::Literal(Value::String(field))) => format!("{start}.{field}"),
-            (start, _) => format!("{start}[...]"),
-        },
-        _ => String::new(),
+/// In Kubernetes, a null stands for a missing field. So it counts as an empty map.
+fn as_container<'b, 'v>(value: CowVal<'b, 'v>, usage: Usage) -> EvalResult<'b, 'v> {
+    let inner = value.downcast_ref::<CelOptional>().map(CelOptional::option);
+    match inner.unwrap_or(Some(&*value)) {
+        Some(null) if null.downcast_ref::<CelNull>().is_some() => Ok(match usage {
+            Usage::OptionalContainer => CowVal::owned(CelOptional::none()),
+            _ => CowVal::owned(CelMap::from(HashMap::new())),
+        }),
+        Some(other) if other.as_indexer().is_none() => Err(EvalError::Arguments("a field access")),
+        _ => Ok(value),
+    }
+}
+
+// The runner is a value only so that a step can borrow it from the context.
+impl StaticVal for StepRunner {}
+
+impl Val for StepRunner {
+    fn get_type(&self) -> &Type {
+        Self::cel_type()
+    }
+
+    fn cel_type() -> &'static Type {
+        &DYN_TYPE
+    }
+
+    fn clone_as_boxed<'v>(&self) -> Box<dyn Val + 'v> {
+        Box::new(CelNull)
+    }
+
+    fn as_any(&self) -> Option<&dyn Any> {
+        Some(self)
     }
 }
 
 /// Whole numbers become ints, as in Kubernetes.
-fn from_json(json: &Json) -> Value {
+fn from_json(json: &Json) -> Box<dyn Val> {
     match json {
-        Json::Null => Value::Null,
-        Json::Bool(value) => Value::Bool(*value),
+        Json::Null => Box::new(CelNull),
+        Json::Bool(value) => Box::new(CelBool::from(*value)),
         Json::Number(number) => match number.as_i64() {
-            Some(whole) => Value::Int(whole),
-            None => number.as_f64().map_or(Value::Null, Value::Double),
+            Some(whole) => Box::new(CelInt::from(whole)),
+            None => Box::new(CelDouble::from(number.as_f64().unwrap_or(f64::NAN))),
         },
-        Json::String(text) => text.as_str().into(),
-        Json::Array(items) => Value::List(items.iter().map(from_json).collect()),
+        Json::String(text) => Box::new(CelString::from(text.clone())),
+        Json::Array(items) => Box::new(CelList::from(Vec::from_iter(items.iter().map(from_json)))),
         Json::Object(fields) => {
-            let mut map = CelMap::default();
-            for (name, field) in fields {
-                map.insert(name.as_str().into(), from_json(field));
-            }
-            Value::Map(map.into())
+            let entries = fields
+                .iter()
+                .map(|(name, it)| (CelMapKey::from(name.clone()), from_json(it)));
+            Box::new(CelMap::from(HashMap::from_iter(entries)))
         }
     }
 }

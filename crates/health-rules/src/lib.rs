@@ -1,19 +1,17 @@
 //! The health rules of placement classes: CEL expressions that decide whether an object is available. The apply engine
 //! gets them as a trait object.
 //!
-//! The crate `cel` is not used. In a debug build, its parser needs 160 KiB of stack for each bracket. Its interpreter
-//! can't limit its cost, and many of its functions differ from the specification without an error.
+//! The library `cel` parses and evaluates them. It limits only the number of iterations, its errors quote values, and
+//! it differs from Flux in a few places. So each node of an expression becomes a *step*, which the library calls back.
 //!
 //! | module | job |
 //! |---|---|
-//! | `time` | timestamps, durations and time zones |
-//! | `value` | values, with their types, equality and order |
 //! | `cost` | the budget of an evaluation, and why an evaluation fails |
 //! | `pattern` | regular expressions |
-//! | `functions` | operators and functions, with their costs |
-//! | `tree` | the form of an expression |
-//! | `tokens`, `syntax` | parse an expression, within limits |
-//! | `evaluate` | evaluates it for an object |
+//! | `conversions` | the conversions in which the library differs from Flux |
+//! | `functions` | the functions that rules may call, their prices, and those that the library lacks |
+//! | `steps` | parses an expression within limits, and divides it into steps |
+//! | `evaluate` | runs the steps for an object |
 //! | `rules` | which rule applies, and what its expressions mean together |
 //!
 //! # Where a change goes
@@ -21,17 +19,14 @@
 //! - **Health rules of classes:** functions and limits: this crate; which rules a binding uses: the table in
 //!   `crates/hub/src/delivery/health_rules.rs`; in its status: `crates/plan/src/binding_status/health_rules.rs`.
 
+mod conversions;
 mod cost;
 mod evaluate;
 mod functions;
 mod pattern;
 mod rules;
-mod syntax;
+mod steps;
 #[cfg(test)]
 mod tests;
-mod time;
-mod tokens;
-mod tree;
-mod value;
 
 pub use rules::Rules;

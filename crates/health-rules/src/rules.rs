@@ -1,5 +1,7 @@
 //! Which rule applies to an object, and what its expressions mean together.
 
+use std::sync::Arc;
+
 use kube_core::DynamicObject;
 use windlass_api::class::HealthRule;
 use windlass_api::text;
@@ -10,8 +12,7 @@ use windlass_objects::manifest::ManifestId;
 
 use crate::cost::EvalError;
 use crate::evaluate::Evaluation;
-use crate::syntax;
-use crate::tree::Node;
+use crate::steps::{Program, Steps};
 
 /// How much of an expression a message quotes, in bytes.
 const QUOTED: usize = 120;
@@ -20,6 +21,7 @@ const QUOTED: usize = 120;
 #[derive(Debug)]
 pub struct Rules {
     rules: Vec<Rule>,
+    steps: Arc<Steps>,
     source: Vec<HealthRule>,
 }
 
@@ -37,7 +39,7 @@ struct Rule {
 struct Expression {
     field: HealthRuleField,
     quote: String,
-    tree: Node,
+    program: Program,
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -63,9 +65,9 @@ impl Rules {
     /// # Errors
     /// The first mistake, with the path of its field.
     pub fn compile(given: &[HealthRule]) -> Result<Self, String> {
-        let (mut rules, mut patterns) = (Vec::<Rule>::new(), 0);
+        let (mut rules, mut steps) = (Vec::<Rule>::new(), Steps::default());
         for (index, rule) in given.iter().enumerate() {
-            let rule = Rule::compile(rule, &mut patterns)
+            let rule = Rule::compile(rule, &mut steps)
                 .map_err(|why| format!("spec.healthRules[{index}].{why}"))?;
             let is_same = |other: &Rule| other.group == rule.group && other.kind == rule.kind;
             if let Some(first) = rules.iter().position(is_same) {
@@ -78,8 +80,11 @@ impl Rules {
             }
             rules.push(rule);
         }
-        let source = given.to_vec();
-        Ok(Self { rules, source })
+        Ok(Self {
+            rules,
+            steps: Arc::new(steps),
+            source: given.to_vec(),
+        })
     }
 
     /// The rules as the class has them.
@@ -107,7 +112,7 @@ impl HealthRules for Rules {
     }
 
     fn assess(&self, id: &ManifestId, live: &DynamicObject) -> Option<Availability> {
-        Some(self.find(id)?.assess(id, live))
+        Some(self.find(id)?.assess(&self.steps, id, live))
     }
 
     fn is_failure_final(&self, id: &ManifestId) -> bool {
@@ -116,7 +121,7 @@ impl HealthRules for Rules {
 }
 
 impl Rule {
-    fn compile(rule: &HealthRule, patterns: &mut usize) -> Result<Self, String> {
+    fn compile(rule: &HealthRule, steps: &mut Steps) -> Result<Self, String> {
         let given = [
             (HealthRuleField::InProgress, rule.in_progress.as_ref()),
             (HealthRuleField::Failed, rule.failed.as_ref()),
@@ -126,12 +131,12 @@ impl Rule {
             .into_iter()
             .filter_map(|(field, it)| Some((field, it?)));
         let expressions = given.map(|(field, source)| {
-            let tree = syntax::parse(source, patterns);
+            let program = steps.add_expression(source);
             let words: Vec<&str> = source.split_whitespace().collect();
             Ok(Expression {
                 field,
                 quote: text::shortened(&words.join(" "), QUOTED),
-                tree: tree.map_err(|why| format!("{}: {why}", field.name()))?,
+                program: program.map_err(|why| format!("{}: {why}", field.name()))?,
             })
         });
         Ok(Self {
@@ -144,15 +149,20 @@ impl Rule {
     }
 
     /// The first true expression decides. A status of an earlier generation says nothing about this version.
-    fn assess(&self, id: &ManifestId, live: &DynamicObject) -> Availability {
+    fn assess(&self, steps: &Arc<Steps>, id: &ManifestId, live: &DynamicObject) -> Availability {
         if !self.ignores_generation && is_status_generation_stale(live) {
             return Availability::NotYet(UNOBSERVED.to_owned());
         }
-        let mut evaluation = Evaluation::new(id, live);
+        let mut evaluation = Evaluation::new(steps, id, live);
         let mut why = String::new();
-        for Expression { field, quote, tree } in &self.expressions {
+        for Expression {
+            field,
+            quote,
+            program,
+        } in &self.expressions
+        {
             let says = |what: &str| format!("its health rule reports {what}: `{quote}` is true");
-            why = match (evaluation.eval_bool(tree), field) {
+            why = match (evaluation.is_true(program), field) {
                 (Ok(true), HealthRuleField::Current) => return Availability::Available,
                 (Ok(true), HealthRuleField::Failed) => {
                     return Availability::Failed(says("a failure"));

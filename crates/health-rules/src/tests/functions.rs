@@ -168,6 +168,7 @@ fn format_writes_each_type_as_the_specification_says() {
         "'%5d'.format([1])",
         "'%.f'.format([1.0])",
         "'%.70000f'.format([1.0])",
+        "'%.999999999f'.format([1.0])",
         "'50%'.format([1])",
     ]);
 }

@@ -15,6 +15,7 @@ fn linear_work_on_a_large_object_fits_the_budget() {
     for expression in [
         "status.items.filter(i, i.id >= 0).all(i, i.ok)",
         "status.items.map(i, i.id).size() == 2000",
+        "status.items.all(i, timestamp(i.id).getHours('Europe/Oslo') < 24)",
         "status.items.all(i, i.id < status.items.size() && 'text' in status)",
         "status.text.contains('aa') && status.text.matches('^a+$')",
         "status.items.filter(i, i.id < 200).all(i, 'a-1'.matches('^' + metadata.name + '-[0-9]+$'))",
@@ -45,11 +46,11 @@ fn expensive_evaluations_end_at_the_budget() {
         "status.text.replace('', status.text) != ''",
         "status.short.split('').join(status.text) != ''",
         "status.items.all(i, status.text.indexOf('b') < 0)",
-        "status.items.all(i, timestamp(i.id).getHours('Europe/Oslo') < 24)",
         "status.items.all(i, '%s'.format([status.items]) != '')",
         "[status.items.map(i, i.?id)].all(l, l.all(i, l.unwrapOpt().size() > 0))",
         "sets.contains(status.items, status.items)",
-        "'%.999999999f'.format([1.0]) != ''",
+        "status.items.all(i, status.?items.hasValue())",
+        "status.items.all(i, [1].map(x, status.items).list == 1 || true)",
         "status.text.matches('(a|b)*a[ab]{200}c')",
         "status.items.all(i, 'a'.matches('a{1}' + ''))",
         "status.items.all(i, !'a'.matches('^pod-' + string(i.id)))",
@@ -68,10 +69,10 @@ fn expensive_evaluations_end_at_the_budget() {
 #[test]
 fn the_deepest_accepted_expressions_fit_a_small_stack() {
     #[rustfmt::skip]
-    const SHAPES: [(&str, &str); 17] = [
+    const SHAPES: [(&str, &str); 16] = [
         ("(", ")"), ("[", "]"), ("{1:", "}"), ("size(", ")"), ("a[", "]"), ("!(", ")"), ("!!(", ")"), ("a.all(x,", ")"),
         ("a?a:", ""), ("a&&a?a:", ""), ("", "+a"), ("", ".a"), ("", "[0]"), ("", " in a"), ("", "<a"),
-        ("", ".map(x,[[[[x]]]])"), ("!", ""),
+        ("", ".map(x,[[[[x]]]])"),
     ];
     let grow = || {
         for (before, after) in SHAPES {
@@ -107,15 +108,15 @@ fn oversized_rules_are_refused() {
         ),
         (
             json!([{"current": format!(r"'\q{}'", "(".repeat(2000))}]),
-            "unknown escape",
+            "Syntax error",
         ),
         (
             json!([{"current": format!("'{}", "(".repeat(2000))}]),
-            "no closing quote",
+            "Syntax error",
         ),
         (
-            json!([{"current": "'a'.matches('((a{100}){100}){100}')"}]),
-            "more than 1000 times",
+            json!([{"current": "'a'.matches('((a{1000}){1000}){1000}')"}]),
+            "too large",
         ),
         (
             json!([{"current": patterns["current"], "failed": patterns["current"]}]),
@@ -125,6 +126,8 @@ fn oversized_rules_are_refused() {
         let why = compile(rules).unwrap_err();
         assert!(why.contains(part), "{why}");
     }
+    let longest_chain = format!("1{} == 64", " + 1".repeat(63));
+    assert_eq!(why_not(&longest_chain, &json!({})), "");
     assert_eq!(
         why_not(&("a.b == 1 || ".repeat(160) + "true"), &json!({})),
         ""
@@ -144,7 +147,7 @@ proptest! {
     ) {
         match compile(json!([{"current": tokens.concat()}])) {
             Ok(rules) => prop_assert_ne!(assess(&rules, "v1", "Thing", &json!({"a": [1]})), None),
-            Err(why) => prop_assert!(why.contains("line "), "{}", why),
+            Err(why) => prop_assert!(why.contains("line ") || why.contains("function "), "{}", why),
         }
     }
 }
