@@ -1,6 +1,6 @@
 # docker buildx build -f deploy/Dockerfile --platform linux/amd64,linux/arm64 -t REGISTRY/windlass:0.1.0 --push .
 #
-# hack/image builds the same image without Docker: it runs hack/image-files itself, and then only the last stage.
+# hack/image builds the same image without Docker: it runs hack/lib/image-files itself, and then only the last stage.
 FROM --platform=$BUILDPLATFORM golang:1.26-bookworm AS go
 
 FROM --platform=$BUILDPLATFORM rust:1.95-bookworm AS build
@@ -13,7 +13,7 @@ RUN cpu=$(echo "$TARGETARCH" | sed 's/amd64/x86-64/; s/arm64/aarch64/') \
 WORKDIR /src
 COPY . .
 ARG WINDLASS_PROFILE
-RUN hack/image-files "$TARGETARCH" /files
+RUN hack/lib/image-files "$TARGETARCH" /files
 
 FROM scratch AS files
 COPY --from=build /files /

@@ -126,9 +126,9 @@ impl Bed {
     }
 }
 
-/// Runs a script in `hack`, and returns the path that it prints.
+/// Runs a script in `hack/lib`, and returns the path that it prints.
 fn download(script: &str, args: &[&str]) -> String {
-    let printed = programs::run(root().join("hack").join(script), args, "").unwrap();
+    let printed = programs::run(root().join("hack/lib").join(script), args, "").unwrap();
     printed.trim().to_owned()
 }
 

@@ -31,11 +31,11 @@ jobs:
       - uses: actions/checkout@v5
         with:
           persist-credentials: false
-          # hack/earlier-binary builds an earlier commit.
+          # hack/lib/earlier-binary builds an earlier commit.
           fetch-depth: 0
       - uses: actions/setup-go@v6
         with:
-          go-version-file: hack/fleetctl/go.mod
+          go-version-file: hack/lib/fleetctl/go.mod
           cache: false
       # With micromamba in PATH, hack/fleet doesn't build Kubernetes and CoreDNS.
       - uses: mamba-org/setup-micromamba@v3
@@ -55,7 +55,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version-file: hack/fleetctl/go.mod
+          go-version-file: hack/lib/fleetctl/go.mod
           cache: false
       - run: rustup toolchain install
       - run: hack/test --kubernetes 1.36

@@ -45,7 +45,7 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version-file: hack/fleetctl/go.mod
+          go-version-file: hack/lib/fleetctl/go.mod
           cache: false
       - name: Install tools
         run: apt-get update -q && apt-get install -y -q --no-install-recommends buildah crossbuild-essential-arm64 gh
@@ -151,7 +151,7 @@ jobs:
       # hack/fleet builds Helm.
       - uses: actions/setup-go@v6
         with:
-          go-version-file: hack/fleetctl/go.mod
+          go-version-file: hack/lib/fleetctl/go.mod
           cache: false
       - uses: sigstore/cosign-installer@v4.1.2
       - name: Pull, verify and announce

@@ -24,8 +24,8 @@ jobs:
           persist-credentials: false
       - uses: actions/setup-go@v6
         with:
-          go-version-file: hack/kstatus-oracle/go.mod
-          cache-dependency-path: hack/kstatus-oracle/go.sum
+          go-version-file: hack/lib/kstatus-oracle/go.mod
+          cache-dependency-path: hack/lib/kstatus-oracle/go.sum
       - run: rustup toolchain install
       - uses: Swatinem/rust-cache@v2
         with:

@@ -73,7 +73,7 @@ impl Browser {
             client,
             session: format!("{root}/session"),
             axe: std::fs::read_to_string(
-                located_by("hack/npm-package", &["axe-core"]).join("axe.min.js"),
+                located_by("hack/lib/npm-package", &["axe-core"]).join("axe.min.js"),
             )
             .expect("axe-core was downloaded"),
             _driver: driver,

@@ -77,13 +77,13 @@ pub fn built(name: &str) -> PathBuf {
 /// The binary of the release that upgrades start from. The first call on a machine builds it.
 #[must_use]
 pub fn earlier_binary() -> PathBuf {
-    located_by("hack/earlier-binary", &[])
+    located_by("hack/lib/earlier-binary", &[])
 }
 
 /// Like [`earlier_binary`], for any release.
 #[must_use]
 pub fn binary_of_release(release: &str) -> PathBuf {
-    located_by("hack/earlier-binary", &[release])
+    located_by("hack/lib/earlier-binary", &[release])
 }
 
 /// How the API servers of `hack/fleet` serve MutatingAdmissionPolicy.
@@ -122,7 +122,7 @@ pub fn packaged(name: &str) -> PathBuf {
     let path = std::env::var_os("PATH").unwrap_or_default();
     let mut installed = std::env::split_paths(&path).map(|folder| folder.join(name));
     let unpacked = || {
-        located_by("hack/debian-package", &[name])
+        located_by("hack/lib/debian-package", &[name])
             .join("usr/bin")
             .join(name)
     };

@@ -1,4 +1,4 @@
-//! The hub and the agent of the last release set up a fleet, and this hub takes over. `hack/earlier-binary` names that
+//! The hub and the agent of the last release set up a fleet, and this hub takes over. `hack/lib/earlier-binary` names that
 //! release. Each scenario has its own fleet, in which member-2 has an agent.
 
 mod addons;

@@ -19,7 +19,7 @@ var inDebian = map[string]string{
 
 const cniPackage = "containernetworking-plugins"
 
-// fromDebian returns the path of a program in inDebian. hack/fleet sets WINDLASS_HACK to its own folder.
+// fromDebian returns the path of a program in inDebian. hack/fleet sets WINDLASS_HACK to the folder of its helpers.
 func fromDebian(ctx context.Context, name string) (string, error) {
 	script := filepath.Join(os.Getenv("WINDLASS_HACK"), "debian-package")
 	out, err := output(exec.CommandContext(ctx, script, inDebian[name]))
