@@ -17,10 +17,29 @@ jobs:
   test:
     uses: ./.github/workflows/test.yaml
 
-  # It uses no cache, so the release contains only what this job builds from the tag.
+  macos:
+    needs: test
+    runs-on: macos-15
+    timeout-minutes: 120
+    steps:
+      - uses: actions/checkout@v5
+        with:
+          persist-credentials: false
+      - run: rustup toolchain install
+      - run: hack/macos
+        env:
+          WINDLASS_PROFILE: production
+      - uses: actions/upload-artifact@v7
+        with:
+          name: macos
+          path: target/macos
+          if-no-files-found: error
+          overwrite: true
+
+  # It uses no cache, so the release contains only what this workflow builds from the tag.
   # It runs the build scripts of all dependencies, so it may neither sign nor create a release.
   push:
-    needs: test
+    needs: macos
     runs-on: ubuntu-24.04
     timeout-minutes: 240
     permissions:
@@ -53,6 +72,10 @@ jobs:
         run: |
           record=$(hack/pgo)
           echo "WINDLASS_PGO=$record" >>"$GITHUB_ENV"
+      - uses: actions/download-artifact@v8
+        with:
+          name: macos
+          path: target/macos
       - name: Log in to the registry
         run: printenv GH_TOKEN | buildah login --username "$GITHUB_ACTOR" --password-stdin "$REGISTRY"
         env:
@@ -60,6 +83,7 @@ jobs:
       - name: Build and push
         run: hack/release --step push "$GITHUB_REF_NAME" "$REGISTRY/$GITHUB_REPOSITORY_OWNER" "$GITHUB_SERVER_URL/$GITHUB_REPOSITORY"
         env:
+          WINDLASS_MACOS_ARCHIVES: target/macos
           GH_TOKEN: ${{ github.token }}
       - uses: actions/upload-artifact@v7
         with:
