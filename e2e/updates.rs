@@ -1,6 +1,7 @@
 //! Updates whose result depends on a real API server: its defaults, its admission and its immutable fields.
 
 mod immutable;
+mod odd_values;
 
 use windlass_tests::place::{App, config_map, crd, deployment};
 use windlass_tests::{Fleet, Group, eventually, scenarios};
@@ -19,6 +20,8 @@ pub(crate) fn tests() -> Vec<Group> {
         key_in_an_atomic_map_of_a_custom_resource_stays,
         gated_pod_and_missing_scheduler_have_causes,
         paused_deployment_has_a_cause,
+        odd_values::keys_without_values_are_placed_as_by_kubectl_and_do_not_differ,
+        odd_values::large_numbers_are_placed_and_do_not_differ,
         immutable::every_built_in_kind_is_recreated,
         immutable::object_with_data_or_an_invalid_successor_stays,
         immutable::storage_class_follows_its_replacement_on_the_hub,

@@ -85,8 +85,10 @@ impl Placement {
     /// # Panics
     /// If they are not YAML.
     pub fn fields(self, fields: &str) -> Self {
-        let all: Map<String, Value> =
-            windlass_files::yaml::read(&format!("{{{fields}}}")).expect("it is YAML");
+        let all: Map<String, Value> = serde_json::from_value(
+            windlass_files::yaml::read(&format!("{{{fields}}}")).expect("it is YAML"),
+        )
+        .expect("it is a map");
         all.iter()
             .fold(self, |it, (key, value)| it.spec(&format!("{key}: {value}")))
     }

@@ -80,8 +80,10 @@ mod tests {
             (&marked(NOT_TORN_DOWN[1]), &paused(false), &None),
         ] {
             let text = format!("{{metadata: {{name: a, {metadata}}}, {rest}}}");
-            let phase = parse_source(&windlass_files::yaml::read(&text).unwrap())
-                .map(|source| source.phase);
+            let phase = parse_source(
+                &serde_json::from_value(windlass_files::yaml::read(&text).unwrap()).unwrap(),
+            )
+            .map(|source| source.phase);
             assert_eq!(phase, *expected, "{text}");
         }
     }

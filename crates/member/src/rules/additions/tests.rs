@@ -134,3 +134,26 @@ fn trial_patch_applies_the_manifest_and_keeps_other_additions() {
         json!([{"name": "c", "probe": {"tcpSocket": {}, "periodSeconds": 1}}, {"name": "sidecar"}])
     );
 }
+
+#[test]
+fn what_the_server_makes_of_a_key_without_a_value_stays() {
+    let without_value = json!({"field": null});
+    // Columns: the manifest, the live value, what the hub owns of it; what is obsolete.
+    for (manifest, value, owned, expected) in [
+        (&without_value, json!({}), json!({}), &[][..]),
+        (&without_value, json!(""), json!({}), &[]),
+        (&without_value, json!({"type": "Default"}), json!({}), &[]),
+        (
+            &without_value,
+            json!({"a": 1}),
+            json!({"f:a": {}}),
+            &["f:field"],
+        ),
+        (&json!({}), json!(""), json!({}), &["f:field"]),
+    ] {
+        let managed = entry(FIELD_MANAGER, &json!({"f:field": owned}));
+        let live = json!({"field": value, "metadata": {"managedFields": [managed]}});
+        let obsolete = with_additions(manifest, &live, |it| texts(&it.obsolete));
+        assert_eq!(obsolete, expected, "{manifest} {live}");
+    }
+}
