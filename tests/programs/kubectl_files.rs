@@ -27,7 +27,7 @@ const WORDS: &[&str] = &[
     "-a", "?a", "é", "10:30", "2026-01-02", "2026-01-02T03:04:05Z", "1.2.3", "500m", "1e3", "1e400", "1e16", "1e21", "-0.0",
     ".inf", "inf", "NaN", "9007199254740993", "9223372036854775807", "9223372036854775808", "9.223372036854776e+18",
     "18446744073709551615", "18446744073709551616", "-9223372036854775809", "0xFFFFFFFFFFFFFFFF", "+0xFFFFFFFFFFFFFFFF",
-    "{}", "[]", "*scalar", "*map", "!!str 1", "!!int '7'", "!!float 1", "!!null", r#""\t\u00e9\x41\_\/""#, "a\u{2028}b",
+    "{}", "[]", "&a?b", "&a 1", "*scalar", "*map", "!!str 1", "!!int '7'", "!!float 1", "!!null", r#""\t\u00e9\x41\_\/""#, "a\u{2028}b",
 ];
 
 fn scalar() -> impl Strategy<Value = String> {
@@ -60,7 +60,7 @@ fn long_text() -> impl Strategy<Value = String> {
 }
 
 fn key() -> impl Strategy<Value = String> {
-    prop_oneof![6 => "[a-c]", 1 => "[0-9]{1,2}(\\.[0-9]0?)?|on|n|'<<'|\"a\"|0x1F"]
+    prop_oneof![6 => "[a-c]", 1 => "[0-9]{1,2}(\\.[0-9]0?)?|on|n|'<<'|\"a\"|0x1F|1e[256]"]
 }
 
 /// A field of a map, at the start of a line.

@@ -100,6 +100,8 @@ fn place_asks_git_about_the_files_of_the_app(fleet: &Fleet) {
         ("submodule", "-f .", "HEAD|Eve|Submodule|"),
         ("submodule; touch b/sub/notes.txt", "-f b", "HEAD|Eve|Submodule|"),
         ("submodule; echo '# a' >>b/sub/c.yaml", "-f .", "HEAD-dirty|||"),
+        ("submodule; rm b/sub/c.yaml", "-f .", "HEAD-dirty|||"),
+        ("export GIT_INDEX_FILE=/dev/null/index", "-f .", clean),
         ("submodule; touch b/sub/d.yaml", "-f .", "HEAD-dirty|||"),
         ("submodule; (cd b/sub; echo '# a' >>c.yaml; commit Eve Moved)", "-f .", "HEAD-dirty|||"),
         ("git init -q b/sub; touch b/sub/c.yaml; (cd b/sub; commit Eve Nested)", "-f .", dirty),

@@ -127,7 +127,8 @@ fn locate_objects(file: &Arc<Path>, document: YamlDocument) -> Vec<LocatedManife
     let located = objects
         .into_iter()
         .enumerate()
-        .map(|(at, (value, fields))| {
+        .map(|(at, (mut value, fields))| {
+            fill_empty_labels(&mut value);
             let at = DocumentPosition {
                 file: Arc::clone(file),
                 line: fields.line,
@@ -137,6 +138,17 @@ fn locate_objects(file: &Arc<Path>, document: YamlDocument) -> Vec<LocatedManife
             LocatedManifest { at, value }
         });
     located.filter(|it| !it.value.is_null()).collect()
+}
+
+/// An API server stores a label or an annotation without a value as an empty text.
+fn fill_empty_labels(object: &mut Value) {
+    for path in ["/metadata/labels", "/metadata/annotations"] {
+        let map = object.pointer_mut(path).and_then(Value::as_object_mut);
+        let values = map.into_iter().flat_map(|it| it.values_mut());
+        values
+            .filter(|it| it.is_null())
+            .for_each(|it| *it = "".into());
+    }
 }
 
 /// Gives each value its outline, and replaces lists by their items.

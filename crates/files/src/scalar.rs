@@ -40,7 +40,7 @@ fn has_underscores_only_between_digits(text: &str) -> bool {
 }
 
 /// Go's integers: `0x`, `0o`, `0b`, and `0` for octal numbers.
-fn parse_integer(text: &str) -> Option<Value> {
+pub(crate) fn parse_integer(text: &str) -> Option<Value> {
     let unsigned = text.strip_prefix(['+', '-']).unwrap_or(text);
     let (digits, radix) = match unsigned.as_bytes() {
         [b'0', b'x' | b'X', ..] => (&unsigned[2..], 16),
@@ -77,11 +77,13 @@ fn as_stored(number: f64) -> Option<Value> {
 }
 
 /// The text that a key becomes in JSON; none if kubectl would refuse it, or write it with an exponent.
-pub(crate) fn key_text(key: Value) -> Option<String> {
+pub(crate) fn key_text(key: Value, is_written_as_integer: bool) -> Option<String> {
     match key {
         Value::String(text) => Some(text),
         Value::Bool(flag) => Some(flag.to_string()),
-        Value::Number(number) if number.is_i64() => Some(number.to_string()),
+        Value::Number(number) if is_written_as_integer && number.is_i64() => {
+            Some(number.to_string())
+        }
         Value::Number(number) => {
             let float = number
                 .as_f64()

@@ -14,7 +14,8 @@ pub(crate) fn parse(text: &str, mut budget: Budget) -> Result<Vec<YamlDocument>,
         (line, rest) = (line + count_line_breaks(object), after);
     }
     for part in split_at_separators(rest) {
-        all.push(yaml::parse(without_separator(part), line, &mut budget)?);
+        let document = yaml::parse(without_separator(part), line, &mut budget)?;
+        all.extend(Some(document).filter(|it| !it.value.is_null()));
         line += count_line_breaks(part);
     }
     Ok(all)
@@ -33,21 +34,14 @@ fn split_json_object(text: &str) -> Option<(&str, &str)> {
 }
 
 /// A line that starts with `---` always separates documents, because YAML does not allow it elsewhere.
-fn split_at_separators(text: &str) -> Vec<&str> {
-    let (mut parts, mut begin, mut at) = (Vec::new(), 0, 0);
-    for line in text.split_inclusive('\n') {
-        let is_separator = line.strip_prefix("---").is_some_and(|rest| {
-            rest.is_empty() || rest.starts_with(|c: char| c.is_whitespace() || c == '#')
-        });
-        if is_separator {
-            parts.extend(text.get(begin..at));
-            begin = at;
-        }
-        at += line.len();
-    }
-    parts.extend(text.get(begin..));
-    parts.retain(|it| !it.is_empty());
-    parts
+fn split_at_separators(mut text: &str) -> impl Iterator<Item = &str> {
+    std::iter::from_fn(move || {
+        let mut starts = text.match_indices("\n---").map(|it| it.0 + 1);
+        let end = starts.find(|at| without_separator(&text[*at..]).len() < text.len() - at);
+        let (part, rest) = text.split_at(end.unwrap_or(text.len()));
+        text = rest;
+        Some(part).filter(|it| !it.is_empty())
+    })
 }
 
 /// kubectl reads each document as a file of its own. So a comment may touch the `---`, and a byte-order mark may
@@ -60,7 +54,7 @@ fn without_separator(part: &str) -> &str {
 
 /// The documents in a text, each with the comments before it.
 pub fn documents(text: &str) -> impl Iterator<Item = &str> {
-    split_at_separators(text).into_iter().map(without_separator)
+    split_at_separators(text).map(without_separator)
 }
 
 /// The items of a list. In a typed list, they get apiVersion and kind from the list. Any other value is returned

@@ -92,13 +92,25 @@ pub(crate) fn lines(text: &str) -> impl Iterator<Item = &str> {
     text.split("\r\n").flat_map(|it| it.split(['\n', '\r']))
 }
 
-/// kubectl ends a line at three more characters than editors and our parser do.
-pub(crate) fn refuse_unicode_line_breaks(text: &str, first_line: usize) -> Result<(), SyntaxError> {
-    let Some((before, _)) = text.split_once(['\u{85}', '\u{2028}', '\u{2029}']) else {
+/// kubectl ends a line at three more characters than editors and our parser do. It takes CR CR LF for one line break.
+pub(crate) fn refuse_odd_line_breaks(text: &str, first_line: usize) -> Result<(), SyntaxError> {
+    let (before, why) = if let Some((before, _)) =
+        text.split_once(['\u{85}', '\u{2028}', '\u{2029}'])
+    {
+        (
+            before,
+            r"kubectl takes an invisible character here for a line break; remove it, or write it as \u0085, \u2028 or \u2029 in double quotes",
+        )
+    } else if let Some((before, _)) = text.split_once("\r\r\n") {
+        (
+            before,
+            "this line ends with CR twice; save the file with LF or CR LF",
+        )
+    } else {
         return Ok(());
     };
     Err(SyntaxError::new(
         first_line + lines(before).count() - 1,
-        r"kubectl takes an invisible character here for a line break; remove it, or write it as \u0085, \u2028 or \u2029 in double quotes",
+        why,
     ))
 }

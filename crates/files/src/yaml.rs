@@ -130,7 +130,7 @@ pub(crate) fn parse(
     first_line: usize,
     budget: &mut Budget,
 ) -> Result<YamlDocument, SyntaxError> {
-    syntax::refuse_unicode_line_breaks(text, first_line)?;
+    syntax::refuse_odd_line_breaks(text, first_line)?;
     // kubectl ends the last line, which matters in a block scalar.
     let text = match text.ends_with('\n') {
         true => Cow::from(text),
@@ -145,7 +145,7 @@ pub(crate) fn parse_json(
     first_line: usize,
     budget: &mut Budget,
 ) -> Result<YamlDocument, SyntaxError> {
-    let options = granit_parser::options! { emit_comments: false };
+    let options = granit_parser::options! { emit_comments: false, emit_anchor_events: true };
     let composer = Composer {
         text,
         events: Parser::new_from_str_with_options(text, options),
@@ -220,6 +220,18 @@ impl<'a> Composer<'a> {
             {
                 (Event::StreamStart | Event::DocumentStart(..) | Event::DocumentEnd, _) => {}
                 (Event::StreamEnd | Event::SequenceEnd | Event::MappingEnd, _) => break,
+                (Event::Anchor(_, name), span) => {
+                    if !name
+                        .chars()
+                        .all(|c| c.is_ascii_alphanumeric() || "-_".contains(c))
+                    {
+                        let why = "an anchor's name can have only letters, digits, - and _; put a value that starts with & in quotes";
+                        return Err(SyntaxError::new(
+                            self.first_line + span.start.line() - 1,
+                            why,
+                        ));
+                    }
+                }
                 part => return Ok(Some(part)),
             }
         }
@@ -303,19 +315,8 @@ impl<'a> Composer<'a> {
         while let Some((event, span)) = self.next_part()? {
             let is_merge =
                 matches!(&event, Event::Scalar(key, ScalarStyle::Plain, _, None) if key == "<<");
-            let is_wrapped = matches!(&event, Event::Scalar(_, ScalarStyle::Plain, ..))
-                && span.end.line() > span.start.line();
-            let key = self.node(event, span, depth)?;
+            let (name, key) = self.key(event, span, depth)?;
             let line = key.lines.line;
-            if is_wrapped {
-                return Err(SyntaxError::new(
-                    line,
-                    "this key continues on the next line; check the commas and colons",
-                ));
-            }
-            let name = scalar::key_text(key.value).ok_or_else(|| {
-                SyntaxError::new(line, "a key must be a string; put it in quotes")
-            })?;
             let Some((event, span)) = self.next_part()? else {
                 break;
             };
@@ -333,6 +334,25 @@ impl<'a> Composer<'a> {
             }
         }
         Ok(Value::Object(fields))
+    }
+
+    fn key(
+        &mut self,
+        event: Event<'a>,
+        span: Span,
+        depth: usize,
+    ) -> Result<(String, YamlNode), SyntaxError> {
+        let is_wrapped = matches!(&event, Event::Scalar(_, ScalarStyle::Plain, ..))
+            && span.end.line() > span.start.line();
+        let is_integer =
+            matches!(&event, Event::Scalar(text, ..) if scalar::parse_integer(text).is_some());
+        let mut key = self.node(event, span, depth)?;
+        let why = match scalar::key_text(key.value.take(), is_integer) {
+            Some(name) if !is_wrapped => return Ok((name, key)),
+            Some(_) => "this key continues on the next line; check the commas and colons",
+            None => "a key must be a string; put it in quotes",
+        };
+        Err(SyntaxError::new(key.lines.line, why))
     }
 
     /// Between brackets, YAML 1.1 has other rules for a colon and a question mark that touch a plain scalar.

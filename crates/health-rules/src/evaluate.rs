@@ -17,6 +17,7 @@ use serde_json::Value as Json;
 use windlass_objects::manifest::ManifestId;
 
 use crate::cost::{CostBudget, EvalError, price_of};
+use crate::escapes::unescaped;
 use crate::functions::{self, LIBRARY};
 use crate::steps::{Program, STEP, Step, StepWork, Steps, Usage};
 
@@ -25,6 +26,11 @@ const RUNNER: &str = "@runner";
 /// The stack that one step may need in an unoptimised build, and what it gets if less is left.
 const STACK_PER_STEP: usize = 1 << 20;
 const MORE_STACK: usize = 8 << 20;
+
+/// The price of a copy whose size we don't know.
+const LARGE_COPY_STEPS: usize = 40_000;
+/// The library copies what a macro visits, and what `.?` finds. These copies are soon dropped, so they cost less.
+const COPIES_PER_STEP: usize = 8;
 
 type EvalResult<'b, 'v> = Result<CowVal<'b, 'v>, EvalError>;
 
@@ -57,7 +63,7 @@ impl<'a> Evaluation<'a> {
     pub(crate) fn is_true(&mut self, program: &Program) -> Result<bool, EvalError> {
         for name in &program.names {
             if self.context.get_variable(name).is_none()
-                && let Some(field) = self.top_level_field(name)
+                && let Some(field) = self.top_level_field(&unescaped(name))
             {
                 self.context.add_variable_as_val(name, field);
             }
@@ -131,15 +137,12 @@ impl StepRunner {
         let step = &self.steps.all[step];
         let value = stacker::maybe_grow(STACK_PER_STEP, MORE_STACK, || self.work(step, context))?;
         let is_map = value.downcast_ref::<CelMap>().is_some();
-        let is_read = match step.usage {
-            Usage::Read => true,
-            Usage::Searched | Usage::Range => !is_map,
-            _ => false,
-        };
-        self.budget.spend(if is_read || value.is_owned() {
-            price_of(&*value)
-        } else {
-            1
+        self.budget.spend(match step.usage {
+            Usage::Read => price_of(&*value),
+            Usage::Searched if !is_map => price_of(&*value),
+            Usage::Range if !is_map => price_of(&*value) / COPIES_PER_STEP,
+            _ if value.is_owned() => price_of(&*value) / COPIES_PER_STEP,
+            _ => 1,
         })?;
         match step.usage {
             Usage::Condition if value.downcast_ref::<CelBool>().is_none() => {
@@ -163,6 +166,11 @@ impl StepRunner {
                     (Ok(value), _) if !is_overflow(&*value) => Ok(value),
                     (Err(_), Some(fault)) => Err(fault),
                     (Err(ExecutionError::NoSuchKey(_)), None) => Err(missing()),
+                    // This error has a copy of the whole list.
+                    (Err(ExecutionError::UnsupportedIndex(..)), None) => self
+                        .budget
+                        .spend(LARGE_COPY_STEPS)
+                        .and(Err(failure.clone())),
                     _ => Err(failure.clone()),
                 }
             }

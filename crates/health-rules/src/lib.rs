@@ -10,6 +10,7 @@
 //! | `pattern` | regular expressions |
 //! | `conversions` | the conversions in which the library differs from Flux |
 //! | `functions` | the functions that rules may call, their prices, and those that the library lacks |
+//! | `escapes` | hides from the parser what it would refuse |
 //! | `steps` | parses an expression within limits, and divides it into steps |
 //! | `evaluate` | runs the steps for an object |
 //! | `rules` | which rule applies, and what its expressions mean together |
@@ -21,6 +22,7 @@
 
 mod conversions;
 mod cost;
+mod escapes;
 mod evaluate;
 mod functions;
 mod pattern;

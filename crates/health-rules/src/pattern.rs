@@ -18,8 +18,10 @@ use crate::cost::{CostBudget, EvalError};
 
 /// The maximum length of a pattern, in bytes.
 const LONGEST: usize = 512;
-/// The maximum size of a compiled pattern, and of all that a class has. `\pL{1000}` takes half of it.
-pub(crate) const MEMORY: usize = 32 << 20;
+/// The maximum size of a pattern that is compiled during an evaluation.
+const COMPUTED_SIZE: usize = 8 << 20;
+/// What a class counts as if case is ignored. The library may then visit every character of Unicode.
+const FOLDED_CLASS_SIZE: usize = 256 << 10;
 /// The price of compiling a pattern that may have large classes or many copies of a part.
 const COSTLY_STEPS: usize = 40_000;
 /// The price of compiling one byte of any other pattern.
@@ -44,29 +46,31 @@ static ITEM: LazyLock<Regex> = LazyLock::new(|| {
     ))
 });
 
-#[allow(
-    clippy::expect_used,
-    reason = "every test of a pattern compiles both constants"
-)]
-fn constant(pattern: &str) -> Regex {
+#[allow(clippy::expect_used, reason = "the tests compile every constant")]
+pub(crate) fn constant(pattern: &str) -> Regex {
     Regex::new(pattern).expect("the pattern is valid")
 }
 
 #[derive(Debug)]
 pub(crate) struct Pattern {
     search: PikeVM,
+    /// What it counts against a limit, in bytes.
+    pub size: usize,
     /// The most places of the pattern at which a search can be at once.
     width: usize,
 }
 
 impl Pattern {
     /// An error doesn't quote the pattern, which may be from a Secret.
-    pub(crate) fn compile(text: &str) -> Result<Self, String> {
-        const TOO_LARGE: &str = "it is too large";
+    pub(crate) fn compile(text: &str, largest: usize) -> Result<Self, String> {
+        const TOO_LARGE: &str = "it is too large, alone or with the others of its class";
         if text.len() > LONGEST {
             return Err(TOO_LARGE.to_owned());
         }
-        let parsed = regex_syntax::Parser::new().parse(&TOKEN.replace_all(text, rewrite_token));
+        let text = TOKEN.replace_all(text, rewrite_token);
+        let folding = folded_classes(&text) * FOLDED_CLASS_SIZE;
+        let largest = largest.checked_sub(folding).ok_or(TOO_LARGE)?;
+        let parsed = regex_syntax::Parser::new().parse(&text);
         let parsed = parsed.map_err(|error| match error {
             regex_syntax::Error::Parse(error) => error.kind().to_string(),
             regex_syntax::Error::Translate(error) => error.kind().to_string(),
@@ -74,12 +78,13 @@ impl Pattern {
         })?;
         let config = Config::new()
             .which_captures(WhichCaptures::None)
-            .nfa_size_limit(Some(MEMORY));
+            .nfa_size_limit(Some(largest));
         let states = Compiler::new()
             .configure(config)
             .build_from_hir(&parsed)
             .or(Err(TOO_LARGE))?;
         Ok(Self {
+            size: folding + states.memory_usage(),
             search: PikeVM::new_from_nfa(states).or(Err(TOO_LARGE))?,
             width: width(&parsed),
         })
@@ -93,11 +98,7 @@ impl Pattern {
                 false => text.len().saturating_mul(STEPS_PER_BYTE).min(COSTLY_STEPS),
             },
         )?;
-        Self::compile(text).or(Err(EvalError::Arguments("matches")))
-    }
-
-    pub(crate) fn memory(&self) -> usize {
-        self.search.get_nfa().memory_usage()
+        Self::compile(text, COMPUTED_SIZE).or(Err(EvalError::Arguments("matches")))
     }
 
     pub(crate) fn is_match(&self, text: &str, budget: &CostBudget) -> Result<bool, EvalError> {
@@ -109,19 +110,34 @@ impl Pattern {
     }
 }
 
+/// The number of classes, if any group has the flag `i`.
+fn folded_classes(text: &str) -> usize {
+    let mut flags = text
+        .split("(?")
+        .skip(1)
+        .filter_map(|it| it.split([':', ')']).next());
+    let classes = ["[", r"\p", r"\P"].map(|it| text.matches(it).count());
+    if flags.any(|it| it.contains('i')) {
+        classes.iter().sum()
+    } else {
+        0
+    }
+}
+
 fn width(pattern: &Hir) -> usize {
     match pattern.kind() {
         HirKind::Literal(literal) => literal.0.len(),
         HirKind::Repetition(repeated) => {
             let copies = repeated.max.unwrap_or(repeated.min).max(1);
-            width(&repeated.sub).saturating_mul(copies as usize)
+            width(&repeated.sub)
+                .saturating_add(1)
+                .saturating_mul(copies as usize)
         }
         other => other
             .subs()
             .iter()
             .map(width)
-            .fold(0, usize::saturating_add)
-            .max(1),
+            .fold(1, usize::saturating_add),
     }
 }
 

@@ -17,8 +17,9 @@ use cel::common::value::CowVal;
 use windlass_api::text;
 
 use crate::cost::EvalError;
+use crate::escapes::{self, HAS, unescaped};
 use crate::functions::{self, GETTERS, LIBRARY};
-use crate::pattern::{self, Pattern};
+use crate::pattern::Pattern;
 
 /// The function through which the library runs a step.
 pub(crate) const STEP: &str = "@step";
@@ -31,6 +32,8 @@ const LENGTH: usize = 2048;
 const DEPTH: u16 = 110;
 /// Maximum number of regular expressions in a class. Each stays in memory.
 const PATTERNS: usize = 128;
+/// Their maximum size together. `\pL{1000}` takes half of it.
+const PATTERN_MEMORY: usize = 32 << 20;
 /// Maximum length of a field's path in a message, in bytes.
 const LONGEST_PATH: usize = 120;
 /// Enough for the longest expression in an unoptimised build. Only the pages that are used take memory.
@@ -114,17 +117,17 @@ impl Steps {
     }
 
     fn compile_pattern(&mut self, text: &str) -> Result<Pattern, String> {
-        let pattern = Pattern::compile(text).map_err(|why| {
-            format!("the regular expression is invalid: {why}; correct or simplify it")
-        })?;
         self.patterns += 1;
-        self.pattern_memory += pattern.memory();
-        if self.patterns > PATTERNS || self.pattern_memory > pattern::MEMORY {
+        if self.patterns > PATTERNS {
             return Err(format!(
-                "the class has more than {PATTERNS} regular expressions, or more than {} MiB of them; use fewer",
-                pattern::MEMORY >> 20
+                "the class has more than {PATTERNS} regular expressions; use fewer"
             ));
         }
+        let pattern = Pattern::compile(text, PATTERN_MEMORY.saturating_sub(self.pattern_memory))
+            .map_err(|why| {
+                format!("the regular expression is invalid: {why}; correct or simplify it")
+            })?;
+        self.pattern_memory += pattern.size;
         Ok(pattern)
     }
 }
@@ -134,7 +137,7 @@ fn parse(source: &str) -> Result<IdedExpr, String> {
     let parsed = parser
         .max_recursion_depth(DEPTH)
         .error_recovery_limit(1)
-        .parse(source);
+        .parse(&escapes::escape(source));
     parsed.map_err(|all| {
         let first = all.errors.first().map(|it| {
             let why = match it.msg.contains("Recursion limit") {
@@ -163,7 +166,7 @@ impl Divider<'_> {
     }
 
     fn work_of(&mut self, mut node: IdedExpr, usage: Usage) -> Result<StepWork, String> {
-        let is_type = dotted_name(&node).is_some_and(|it| LIBRARY.types().find_type(&it).is_some());
+        let is_type = names_a_type(&node);
         if let Expr::Ident(name) = &node.expr {
             self.names.insert(name.clone());
             // A field hides a type, because Secrets and Events have the field `type`.
@@ -172,6 +175,9 @@ impl Divider<'_> {
             }
         }
         match &mut node.expr {
+            Expr::Call(call) if call.func_name == HAS && call.target.is_none() => {
+                return self.presence_test(take(&mut call.args));
+            }
             Expr::Call(call) if !is_operator(&call.func_name) => return self.function(take(call)),
             Expr::Call(call) if call.func_name == NEGATE => {
                 return self.call("-", take(&mut call.args));
@@ -245,6 +251,21 @@ impl Divider<'_> {
             .try_for_each(|(part, usage)| self.replace(part, usage))
     }
 
+    /// The macro `has`.
+    fn presence_test(&mut self, mut args: Vec<IdedExpr>) -> Result<StepWork, String> {
+        const WRONG: &str = "has() needs one field, as in has(status.ready)";
+        let mut field = args.pop().filter(|_| args.is_empty()).ok_or(WRONG)?;
+        match &mut field.expr {
+            Expr::Select(select) => select.test = true,
+            Expr::Call(call) if call.func_name == INDEX => {
+                OPT_INDEX.clone_into(&mut call.func_name);
+                return self.call("hasValue", vec![field]);
+            }
+            _ => return Err(WRONG.to_owned()),
+        }
+        self.work_of(field, Usage::Passed)
+    }
+
     fn function(&mut self, call: CallExpr) -> Result<StepWork, String> {
         let CallExpr {
             func_name: name,
@@ -282,7 +303,7 @@ impl Divider<'_> {
 
     fn call(&mut self, name: &'static str, args: Vec<IdedExpr>) -> Result<StepWork, String> {
         // Only the function `type` can do something with a type.
-        let usage = if name == "type" {
+        let usage = if name == "type" && args.iter().all(names_a_type) {
             Usage::Read
         } else {
             Usage::Passed
@@ -294,6 +315,10 @@ impl Divider<'_> {
             _ => StepWork::Call(name, steps),
         })
     }
+}
+
+fn names_a_type(node: &IdedExpr) -> bool {
+    dotted_name(node).is_some_and(|it| LIBRARY.types().find_type(&it).is_some())
 }
 
 fn is_operator(name: &str) -> bool {
@@ -366,7 +391,7 @@ fn is_time_zone(name: &str) -> bool {
 
 fn path_of(node: &IdedExpr) -> String {
     let (container, field) = match &node.expr {
-        Expr::Ident(name) => return name.clone(),
+        Expr::Ident(name) => return unescaped(name),
         Expr::Select(select) => (&*select.operand, Some(select.field.as_str())),
         Expr::Call(call) => match (call.func_name.as_str(), &call.args[..]) {
             (INDEX | OPT_INDEX | OPT_SELECT, [container, key]) => (container, string_literal(key)),

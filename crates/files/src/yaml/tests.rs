@@ -86,6 +86,9 @@ fn what_kubectl_may_read_differently_is_refused() {
         ("&a [*a]", "inside its own anchor"),
         ("{a:, b: 1}", "put a space after it"),
         ("[?a]", "question mark"),
+        ("1e6: a", "a key must be a string"),
+        ("a: &sort?asc", "an anchor's name"),
+        ("a: |\r\r\n  b\r\r\n", "CR twice"),
         ("a: 'x\u{85}y'", "invisible character"),
         ("a: 1\n...\nb: 2", "would ignore this document"),
     ] {

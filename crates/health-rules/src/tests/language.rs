@@ -25,6 +25,8 @@ fn expressions_follow_the_specification_of_cel() {
         "status.conditions.map(c, has(c.reason), c.type) == ['Synced'] && [[1], [2]].map(x, x) == [[1], [2]]",
         "status.?ready.orValue(status.other) == 3 && status.?ready.or(status.other).hasValue()",
         "contains(status.phase, 'un') && status.ready.string() == '3' && !has(metadata.namespace)",
+        "has(metadata.labels['app.kubernetes.io/name']) && !has(status['a/b']) && has(status.conditions[1])",
+        r#"['if'].all(namespace, namespace == 'i' + 'f' && {"var": 1}.var == 1 && r'\' + 'as' == '\\a' + 's')"#,
         "[1, 2].all(x, [3].all(y, x < y) && [5].all(x, x == 5) && x < 3) && [1].all(status, status == 1)",
         "{'b': 1, 'c': 1, 'a': 2}.map(k, k) == ['a', 'b', 'c']",
         "status.?other.orValue('x') == 'x' && status.?phase.orValue('x') == 'Running'",
@@ -109,6 +111,7 @@ fn an_expression_can_have_the_32_brackets_that_cel_demands() {
 fn an_evaluation_error_says_what_failed() {
     for (expression, end) in [
         ("status.other > 0", "the object has no field status.other"),
+        ("package.x", "the object has no field package"),
         ("has(other.x)", "the object has no field other"),
         (
             "status.conditions.all(c, c.reason != '')",

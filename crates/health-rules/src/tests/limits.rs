@@ -15,6 +15,7 @@ fn linear_work_on_a_large_object_fits_the_budget() {
     for expression in [
         "status.items.filter(i, i.id >= 0).all(i, i.ok)",
         "status.items.map(i, i.id).size() == 2000",
+        "[status.items.filter(i, i.id < 150)].all(l, l.all(a, l.exists(b, b.id == a.id)))",
         "status.items.all(i, timestamp(i.id).getHours('Europe/Oslo') < 24)",
         "status.items.all(i, i.id < status.items.size() && 'text' in status)",
         "status.text.contains('aa') && status.text.matches('^a+$')",
@@ -50,6 +51,8 @@ fn expensive_evaluations_end_at_the_budget() {
         "[status.items.map(i, i.?id)].all(l, l.all(i, l.unwrapOpt().size() > 0))",
         "sets.contains(status.items, status.items)",
         "status.items.all(i, status.?items.hasValue())",
+        "status.items.all(i, status.items[0.5] == 1)",
+        &format!("status.short.matches('(?:a{}){{100}}b')", "*".repeat(200)),
         "status.items.all(i, [1].map(x, status.items).list == 1 || true)",
         "status.text.matches('(a|b)*a[ab]{200}c')",
         "status.items.all(i, 'a'.matches('a{1}' + ''))",

@@ -62,6 +62,7 @@ fn an_invalid_pattern_is_refused_with_its_cause() {
         (r"(x)\1", "backreferences"),
         ("[[:letter:]]", "not found"),
         (&"x".repeat(513), "too large"),
+        (&format!("(?i){}", r"\pL".repeat(130)), "too large"),
     ] {
         let why = compile(json!([{"current": format!("kind.matches(r'{pattern}')")}])).unwrap_err();
         assert!(why.contains(cause), "{pattern}: {why}");

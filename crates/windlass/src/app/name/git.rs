@@ -10,6 +10,8 @@ use windlass_api::registry::keys;
 use windlass_api::version::{DIRTY, VersionName};
 use windlass_files::located;
 
+/// The mode of a submodule in the index.
+const SUBMODULE_MODE: &str = "160000";
 /// The extensions of the files that are read in a folder.
 const EXTENSIONS: [&str; 3] = ["json", "yaml", "yml"];
 /// The page of a commit, below that of its repository.
@@ -55,7 +57,12 @@ fn run_git(folder: &Path, arguments: &[&str]) -> Option<Output> {
     let mut command = Command::new("git");
     command.args(arguments).current_dir(folder);
     // In a hook of Git, these are about another repository, or relative to another folder.
-    for variable in ["GIT_DIR", "GIT_WORK_TREE", "GIT_LITERAL_PATHSPECS"] {
+    for variable in [
+        "GIT_DIR",
+        "GIT_WORK_TREE",
+        "GIT_INDEX_FILE",
+        "GIT_LITERAL_PATHSPECS",
+    ] {
         command.env_remove(variable);
     }
     command.env("GIT_TERMINAL_PROMPT", "0");
@@ -79,7 +86,7 @@ struct AppPaths {
     files: BTreeSet<String>,
     /// The symbolic links that lead to the files.
     links: BTreeSet<String>,
-    /// The submodules that have some of the files.
+    /// The submodules that are below the folders, or have some of the files.
     submodules: BTreeSet<String>,
     /// Whether some input is not in the repository.
     has_other_input: bool,
@@ -182,7 +189,23 @@ impl GitRepository {
             app.has_other_input |= file.is_none();
             app.files.extend(file);
         }
+        app.submodules.extend(self.submodules_below(&app.folders)?);
         Some(app)
+    }
+
+    fn submodules_below(&self, folders: &BTreeSet<String>) -> Option<Vec<String>> {
+        let index = self.ask(&["ls-files", "-z", "--stage"])?;
+        let entries = index
+            .split('\0')
+            .filter(|it| it.starts_with(SUBMODULE_MODE));
+        let paths = entries.filter_map(|it| Some(it.split_once('\t')?.1));
+        let is_read = |path: &&str| {
+            folders
+                .iter()
+                .filter_map(|it| path.strip_prefix(it))
+                .any(|it| !is_hidden(it))
+        };
+        Some(paths.filter(is_read).map(str::to_owned).collect())
     }
 
     fn last_commit(&self, pathspecs: &[&str]) -> Option<VersionName> {
