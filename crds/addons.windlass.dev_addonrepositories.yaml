@@ -136,7 +136,7 @@ spec:
                 type: string
                 x-kubernetes-validations:
                 - message: url must not hold a user name or password; put them into the Secret that secretRef names
-                  rule: '!self.matches(''^[a-z]+://[^/?#]*@'')'
+                  rule: "!self.matches('^[a-z]+://[^/?#]*@')"
             required:
             - url
             type: object
@@ -179,8 +179,8 @@ spec:
                     status:
                       description: status of the condition, one of True, False, Unknown.
                       enum:
-                      - 'True'
-                      - 'False'
+                      - "True"
+                      - "False"
                       - Unknown
                       type: string
                     type:

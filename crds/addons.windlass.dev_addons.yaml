@@ -282,7 +282,7 @@ spec:
                                                   description: Name of the property.
                                                   type: string
                                                 sortOrder:
-                                                  description: '`Descending` favours large values, `Ascending` small ones.'
+                                                  description: "`Descending` favours large values, `Ascending` small ones."
                                                   enum:
                                                   - Descending
                                                   - Ascending
@@ -380,7 +380,7 @@ spec:
                                                   description: Name of the property.
                                                   type: string
                                                 sortOrder:
-                                                  description: '`Descending` favours large values, `Ascending` small ones.'
+                                                  description: "`Descending` favours large values, `Ascending` small ones."
                                                   enum:
                                                   - Descending
                                                   - Ascending
@@ -535,7 +535,7 @@ spec:
                               Extension: fields that the clusters control. Windlass sets them when it creates an object and ignores later
                               differences.
                             items:
-                              description: 'Extension: fields of the matching objects that the clusters control.'
+                              description: "Extension: fields of the matching objects that the clusters control."
                               properties:
                                 group:
                                   description: API group. Defaults to the core group.
@@ -590,7 +590,7 @@ spec:
                             type: object
                             x-kubernetes-validations:
                             - message: when reportBackStrategy.type is Mirror, a destination must be specified
-                              rule: '!(self.type == ''Mirror'' && !has(self.destination))'
+                              rule: "!(self.type == 'Mirror' && !has(self.destination))"
                           rollingUpdate:
                             description: Limits of a rolling update. Allowed only with type RollingUpdate.
                             properties:
@@ -599,7 +599,7 @@ spec:
                                 - type: integer
                                 - type: string
                                 default: 25%
-                                description: 'Extra clusters allowed above the target: a number, or a percentage of it, rounded up.'
+                                description: "Extra clusters allowed above the target: a number, or a percentage of it, rounded up."
                                 pattern: ^((100|[0-9]{1,2})%|[0-9]+)$
                                 x-kubernetes-int-or-string: true
                               maxUnavailable:
@@ -607,7 +607,7 @@ spec:
                                 - type: integer
                                 - type: string
                                 default: 25%
-                                description: 'Maximum number of clusters that are not ready: a number, or a percentage of the target, rounded up.'
+                                description: "Maximum number of clusters that are not ready: a number, or a percentage of the target, rounded up."
                                 pattern: ^((100|[0-9]{1,2})%|[0-9]+)$
                                 x-kubernetes-int-or-string: true
                               unavailablePeriodSeconds:
@@ -633,7 +633,7 @@ spec:
                             type: string
                             x-kubernetes-validations:
                             - message: cannot change rollout strategy type from 'External' to other types
-                              rule: '!(self != ''External'' && oldSelf == ''External'')'
+                              rule: "!(self != 'External' && oldSelf == 'External')"
                         type: object
                     type: object
                   ref:
@@ -786,8 +786,8 @@ spec:
                     status:
                       description: status of the condition, one of True, False, Unknown.
                       enum:
-                      - 'True'
-                      - 'False'
+                      - "True"
+                      - "False"
                       - Unknown
                       type: string
                     type:
@@ -815,7 +815,7 @@ spec:
                   Envelopes that hold the rendered objects. The hub places their content only if it matches this list. Until every
                   envelope matches, the placement keeps its current resources.
                 items:
-                  description: 'An envelope created for an Addon: a ResourceEnvelope, or a ClusterResourceEnvelope if it has no namespace.'
+                  description: "An envelope created for an Addon: a ResourceEnvelope, or a ClusterResourceEnvelope if it has no namespace."
                   properties:
                     digest:
                       description: SHA-256 of the envelope's content.
@@ -872,7 +872,7 @@ spec:
                 format: date-time
                 type: string
               renderDigest:
-                description: 'Digest of all rendering inputs: chart, values, names, Helm version and capabilities.'
+                description: "Digest of all rendering inputs: chart, values, names, Helm version and capabilities."
                 type: string
               renderedAt:
                 description: When the hub rendered the chart.
@@ -895,7 +895,7 @@ spec:
                   type: object
                 type: array
               runningVersion:
-                description: 'The chart versions that clusters run, for people: `1.0.0`, or `1.0.0, 1.1.0` during a rollout.'
+                description: "The chart versions that clusters run, for people: `1.0.0`, or `1.0.0, 1.1.0` during a rollout."
                 type: string
               skippedHooks:
                 description: Chart hooks that the hub skipped, as `kind/name (events)`. Lists at most 50.

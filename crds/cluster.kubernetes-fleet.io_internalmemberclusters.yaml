@@ -88,8 +88,8 @@ spec:
                           status:
                             description: status of the condition, one of True, False, Unknown.
                             enum:
-                            - 'True'
-                            - 'False'
+                            - "True"
+                            - "False"
                             - Unknown
                             type: string
                           type:
@@ -113,7 +113,7 @@ spec:
                       format: date-time
                       type: string
                     protocol:
-                      description: 'Extension: the protocol of Windlass''s agent. If the hub has another one, the cluster is paused.'
+                      description: "Extension: the protocol of Windlass's agent. If the hub has another one, the cluster is paused."
                       format: int32
                       type: integer
                     type:
@@ -150,8 +150,8 @@ spec:
                     status:
                       description: status of the condition, one of True, False, Unknown.
                       enum:
-                      - 'True'
-                      - 'False'
+                      - "True"
+                      - "False"
                       - Unknown
                       type: string
                     type:
@@ -168,7 +168,7 @@ spec:
                   type: object
                 type: array
               leftData:
-                description: 'Extension: the data that apps have left on the cluster, for at most 200 apps.'
+                description: "Extension: the data that apps have left on the cluster, for at most 200 apps."
                 items:
                   description: The data that one app has left on a cluster.
                   properties:
@@ -325,8 +325,8 @@ spec:
                           status:
                             description: status of the condition, one of True, False, Unknown.
                             enum:
-                            - 'True'
-                            - 'False'
+                            - "True"
+                            - "False"
                             - Unknown
                             type: string
                           type:
@@ -350,7 +350,7 @@ spec:
                       format: date-time
                       type: string
                     protocol:
-                      description: 'Extension: the protocol of Windlass''s agent. If the hub has another one, the cluster is paused.'
+                      description: "Extension: the protocol of Windlass's agent. If the hub has another one, the cluster is paused."
                       format: int32
                       type: integer
                     type:
@@ -387,8 +387,8 @@ spec:
                     status:
                       description: status of the condition, one of True, False, Unknown.
                       enum:
-                      - 'True'
-                      - 'False'
+                      - "True"
+                      - "False"
                       - Unknown
                       type: string
                     type:
@@ -405,7 +405,7 @@ spec:
                   type: object
                 type: array
               leftData:
-                description: 'Extension: the data that apps have left on the cluster, for at most 200 apps.'
+                description: "Extension: the data that apps have left on the cluster, for at most 200 apps."
                 items:
                   description: The data that one app has left on a cluster.
                   properties:

@@ -89,7 +89,7 @@ spec:
                     description: API group of the subject.
                     type: string
                   kind:
-                    description: '`User`, `Group` or `ServiceAccount`.'
+                    description: "`User`, `Group` or `ServiceAccount`."
                     type: string
                   name:
                     description: Name of the subject.
@@ -125,10 +125,10 @@ spec:
                   - key
                   type: object
                   x-kubernetes-validations:
-                  - message: 'taint key must be a qualified name: at most 63 letters, digits, ''-'', ''_'' and ''.'', with an optional DNS prefix and ''/'''
+                  - message: "taint key must be a qualified name: at most 63 letters, digits, '-', '_' and '.', with an optional DNS prefix and '/'"
                     rule: self.key.matches('^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$') && self.key.indexOf('/') <= 253
-                  - message: 'taint value must be a label value: at most 63 letters, digits, ''-'', ''_'' and ''.'''
-                    rule: '!has(self.value) || self.value.matches(''^([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?$'')'
+                  - message: "taint value must be a label value: at most 63 letters, digits, '-', '_' and '.'"
+                    rule: "!has(self.value) || self.value.matches('^([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?$')"
                 maxItems: 100
                 type: array
                 x-kubernetes-validations:
@@ -172,8 +172,8 @@ spec:
                           status:
                             description: status of the condition, one of True, False, Unknown.
                             enum:
-                            - 'True'
-                            - 'False'
+                            - "True"
+                            - "False"
                             - Unknown
                             type: string
                           type:
@@ -197,7 +197,7 @@ spec:
                       format: date-time
                       type: string
                     protocol:
-                      description: 'Extension: the protocol of Windlass''s agent. If the hub has another one, the cluster is paused.'
+                      description: "Extension: the protocol of Windlass's agent. If the hub has another one, the cluster is paused."
                       format: int32
                       type: integer
                     type:
@@ -234,8 +234,8 @@ spec:
                     status:
                       description: status of the condition, one of True, False, Unknown.
                       enum:
-                      - 'True'
-                      - 'False'
+                      - "True"
+                      - "False"
                       - Unknown
                       type: string
                     type:
@@ -255,7 +255,7 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               leftData:
-                description: 'Extension: the data that apps have left on the cluster, for at most 200 apps.'
+                description: "Extension: the data that apps have left on the cluster, for at most 200 apps."
                 items:
                   description: The data that one app has left on a cluster.
                   properties:
@@ -416,7 +416,7 @@ spec:
                     description: API group of the subject.
                     type: string
                   kind:
-                    description: '`User`, `Group` or `ServiceAccount`.'
+                    description: "`User`, `Group` or `ServiceAccount`."
                     type: string
                   name:
                     description: Name of the subject.
@@ -452,10 +452,10 @@ spec:
                   - key
                   type: object
                   x-kubernetes-validations:
-                  - message: 'taint key must be a qualified name: at most 63 letters, digits, ''-'', ''_'' and ''.'', with an optional DNS prefix and ''/'''
+                  - message: "taint key must be a qualified name: at most 63 letters, digits, '-', '_' and '.', with an optional DNS prefix and '/'"
                     rule: self.key.matches('^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$') && self.key.indexOf('/') <= 253
-                  - message: 'taint value must be a label value: at most 63 letters, digits, ''-'', ''_'' and ''.'''
-                    rule: '!has(self.value) || self.value.matches(''^([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?$'')'
+                  - message: "taint value must be a label value: at most 63 letters, digits, '-', '_' and '.'"
+                    rule: "!has(self.value) || self.value.matches('^([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?$')"
                 maxItems: 100
                 type: array
                 x-kubernetes-validations:
@@ -499,8 +499,8 @@ spec:
                           status:
                             description: status of the condition, one of True, False, Unknown.
                             enum:
-                            - 'True'
-                            - 'False'
+                            - "True"
+                            - "False"
                             - Unknown
                             type: string
                           type:
@@ -524,7 +524,7 @@ spec:
                       format: date-time
                       type: string
                     protocol:
-                      description: 'Extension: the protocol of Windlass''s agent. If the hub has another one, the cluster is paused.'
+                      description: "Extension: the protocol of Windlass's agent. If the hub has another one, the cluster is paused."
                       format: int32
                       type: integer
                     type:
@@ -561,8 +561,8 @@ spec:
                     status:
                       description: status of the condition, one of True, False, Unknown.
                       enum:
-                      - 'True'
-                      - 'False'
+                      - "True"
+                      - "False"
                       - Unknown
                       type: string
                     type:
@@ -582,7 +582,7 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               leftData:
-                description: 'Extension: the data that apps have left on the cluster, for at most 200 apps.'
+                description: "Extension: the data that apps have left on the cluster, for at most 200 apps."
                 items:
                   description: The data that one app has left on a cluster.
                   properties:

@@ -51,10 +51,10 @@ spec:
                   description: One object in the inventory.
                   properties:
                     digest:
-                      description: 'Extension: digest of the manifest as last applied (hex SHA-256).'
+                      description: "Extension: digest of the manifest as last applied (hex SHA-256)."
                       type: string
                     generation:
-                      description: 'Extension: generation on the member after Windlass last applied the object.'
+                      description: "Extension: generation on the member after Windlass last applied the object."
                       format: int64
                       type: integer
                     group:
@@ -87,7 +87,7 @@ spec:
                       description: Plural name of the kind.
                       type: string
                     sourceUID:
-                      description: 'Extension: the first eight characters of the UID of the source object on the hub.'
+                      description: "Extension: the first eight characters of the UID of the source object on the hub."
                       type: string
                     uid:
                       description: UID on the member. Unset until applied.
@@ -100,7 +100,7 @@ spec:
                   type: object
                 type: array
               appliedVersion:
-                description: 'Extension: the version on the cluster. It is recorded before the first object changes.'
+                description: "Extension: the version on the cluster. It is recorded before the first object changes."
                 properties:
                   digest:
                     description: Digest of the desired state (hex SHA-256). Unset until everything is applied.
@@ -202,10 +202,10 @@ spec:
                   description: One object in the inventory.
                   properties:
                     digest:
-                      description: 'Extension: digest of the manifest as last applied (hex SHA-256).'
+                      description: "Extension: digest of the manifest as last applied (hex SHA-256)."
                       type: string
                     generation:
-                      description: 'Extension: generation on the member after Windlass last applied the object.'
+                      description: "Extension: generation on the member after Windlass last applied the object."
                       format: int64
                       type: integer
                     group:
@@ -238,7 +238,7 @@ spec:
                       description: Plural name of the kind.
                       type: string
                     sourceUID:
-                      description: 'Extension: the first eight characters of the UID of the source object on the hub.'
+                      description: "Extension: the first eight characters of the UID of the source object on the hub."
                       type: string
                     uid:
                       description: UID on the member. Unset until applied.
@@ -251,7 +251,7 @@ spec:
                   type: object
                 type: array
               appliedVersion:
-                description: 'Extension: the version on the cluster. It is recorded before the first object changes.'
+                description: "Extension: the version on the cluster. It is recorded before the first object changes."
                 properties:
                   digest:
                     description: Digest of the desired state (hex SHA-256). Unset until everything is applied.

@@ -190,8 +190,8 @@ spec:
                     status:
                       description: status of the condition, one of True, False, Unknown.
                       enum:
-                      - 'True'
-                      - 'False'
+                      - "True"
+                      - "False"
                       - Unknown
                       type: string
                     type:
@@ -290,7 +290,7 @@ spec:
                 maxItems: 100
                 type: array
               down:
-                description: 'Extension: whether the workloads are known to want Pods, and to have none available.'
+                description: "Extension: whether the workloads are known to want Pods, and to have none available."
                 type: boolean
               driftedPlacements:
                 description: Objects that were changed on the member.
@@ -402,8 +402,8 @@ spec:
                         status:
                           description: status of the condition, one of True, False, Unknown.
                           enum:
-                          - 'True'
-                          - 'False'
+                          - "True"
+                          - "False"
                           - Unknown
                           type: string
                         type:
@@ -462,7 +462,7 @@ spec:
                 maxItems: 100
                 type: array
               failures:
-                description: 'Extension: which objects have failed with this version, and which before it. Unset if all are available.'
+                description: "Extension: which objects have failed with this version, and which before it. Unset if all are available."
                 properties:
                   objects:
                     description: The objects that are not applied or not available.
@@ -500,9 +500,9 @@ spec:
                   is set.
                 type: string
               leftoverPlacements:
-                description: 'Extension: objects that are no longer desired but can''t be deleted.'
+                description: "Extension: objects that are no longer desired but can't be deleted."
                 items:
-                  description: 'Extension: an object that is no longer desired but can''t be deleted.'
+                  description: "Extension: an object that is no longer desired but can't be deleted."
                   properties:
                     envelope:
                       description: The envelope that contains the object.
@@ -551,10 +551,10 @@ spec:
                 maxItems: 100
                 type: array
               observedDigest:
-                description: 'Extension: digest (hex SHA-256) of the desired state that this status describes.'
+                description: "Extension: digest (hex SHA-256) of the desired state that this status describes."
                 type: string
               observedReplicas:
-                description: 'Extension: the replicas on the cluster. The condition ReplicasAvailable summarizes them.'
+                description: "Extension: the replicas on the cluster. The condition ReplicasAvailable summarizes them."
                 properties:
                   divided:
                     description: The divided workloads. Those with a problem come first.
@@ -579,7 +579,7 @@ spec:
                           minimum: 0
                           type: integer
                         steady:
-                          description: 'While containers keep restarting: the fewest replicas that were available since they began.'
+                          description: "While containers keep restarting: the fewest replicas that were available since they began."
                           minimum: 0
                           type: integer
                         unschedulable:
@@ -596,10 +596,10 @@ spec:
                     type: boolean
                 type: object
               observedResourceSnapshotName:
-                description: 'Extension: name of the resource snapshot with the version that the cluster has applied, in whole or in part.'
+                description: "Extension: name of the resource snapshot with the version that the cluster has applied, in whole or in part."
                 type: string
               processingDigest:
-                description: 'Extension: digest (hex SHA-256) of the desired state that processingSince refers to.'
+                description: "Extension: digest (hex SHA-256) of the desired state that processingSince refers to."
                 type: string
               processingSince:
                 description: |-
@@ -608,7 +608,7 @@ spec:
                 format: date-time
                 type: string
               running:
-                description: 'Extension: what the cluster runs. Unset if it has applied no version that the hub knows.'
+                description: "Extension: what the cluster runs. Unset if it has applied no version that the hub knows."
                 properties:
                   earlier:
                     description: The versions that it replaces, while their Pods may still run. Oldest first.
@@ -646,10 +646,10 @@ spec:
                 - index
                 type: object
               scaledToZero:
-                description: 'Extension: whether an available object is scaled to zero.'
+                description: "Extension: whether an available object is scaled to zero."
                 type: boolean
               state:
-                description: 'Extension: the state of the cluster. The hub decides by this field, and the conditions show it.'
+                description: "Extension: the state of the cluster. The hub decides by this field, and the conditions show it."
                 properties:
                   appliedSince:
                     description: Since when all objects have been applied.
@@ -949,8 +949,8 @@ spec:
                     status:
                       description: status of the condition, one of True, False, Unknown.
                       enum:
-                      - 'True'
-                      - 'False'
+                      - "True"
+                      - "False"
                       - Unknown
                       type: string
                     type:
@@ -1049,7 +1049,7 @@ spec:
                 maxItems: 100
                 type: array
               down:
-                description: 'Extension: whether the workloads are known to want Pods, and to have none available.'
+                description: "Extension: whether the workloads are known to want Pods, and to have none available."
                 type: boolean
               driftedPlacements:
                 description: Objects that were changed on the member.
@@ -1161,8 +1161,8 @@ spec:
                         status:
                           description: status of the condition, one of True, False, Unknown.
                           enum:
-                          - 'True'
-                          - 'False'
+                          - "True"
+                          - "False"
                           - Unknown
                           type: string
                         type:
@@ -1221,7 +1221,7 @@ spec:
                 maxItems: 100
                 type: array
               failures:
-                description: 'Extension: which objects have failed with this version, and which before it. Unset if all are available.'
+                description: "Extension: which objects have failed with this version, and which before it. Unset if all are available."
                 properties:
                   objects:
                     description: The objects that are not applied or not available.
@@ -1259,9 +1259,9 @@ spec:
                   is set.
                 type: string
               leftoverPlacements:
-                description: 'Extension: objects that are no longer desired but can''t be deleted.'
+                description: "Extension: objects that are no longer desired but can't be deleted."
                 items:
-                  description: 'Extension: an object that is no longer desired but can''t be deleted.'
+                  description: "Extension: an object that is no longer desired but can't be deleted."
                   properties:
                     envelope:
                       description: The envelope that contains the object.
@@ -1310,10 +1310,10 @@ spec:
                 maxItems: 100
                 type: array
               observedDigest:
-                description: 'Extension: digest (hex SHA-256) of the desired state that this status describes.'
+                description: "Extension: digest (hex SHA-256) of the desired state that this status describes."
                 type: string
               observedReplicas:
-                description: 'Extension: the replicas on the cluster. The condition ReplicasAvailable summarizes them.'
+                description: "Extension: the replicas on the cluster. The condition ReplicasAvailable summarizes them."
                 properties:
                   divided:
                     description: The divided workloads. Those with a problem come first.
@@ -1338,7 +1338,7 @@ spec:
                           minimum: 0
                           type: integer
                         steady:
-                          description: 'While containers keep restarting: the fewest replicas that were available since they began.'
+                          description: "While containers keep restarting: the fewest replicas that were available since they began."
                           minimum: 0
                           type: integer
                         unschedulable:
@@ -1355,10 +1355,10 @@ spec:
                     type: boolean
                 type: object
               observedResourceSnapshotName:
-                description: 'Extension: name of the resource snapshot with the version that the cluster has applied, in whole or in part.'
+                description: "Extension: name of the resource snapshot with the version that the cluster has applied, in whole or in part."
                 type: string
               processingDigest:
-                description: 'Extension: digest (hex SHA-256) of the desired state that processingSince refers to.'
+                description: "Extension: digest (hex SHA-256) of the desired state that processingSince refers to."
                 type: string
               processingSince:
                 description: |-
@@ -1367,7 +1367,7 @@ spec:
                 format: date-time
                 type: string
               running:
-                description: 'Extension: what the cluster runs. Unset if it has applied no version that the hub knows.'
+                description: "Extension: what the cluster runs. Unset if it has applied no version that the hub knows."
                 properties:
                   earlier:
                     description: The versions that it replaces, while their Pods may still run. Oldest first.
@@ -1405,10 +1405,10 @@ spec:
                 - index
                 type: object
               scaledToZero:
-                description: 'Extension: whether an available object is scaled to zero.'
+                description: "Extension: whether an available object is scaled to zero."
                 type: boolean
               state:
-                description: 'Extension: the state of the cluster. The hub decides by this field, and the conditions show it.'
+                description: "Extension: the state of the cluster. The hub decides by this field, and the conditions show it."
                 properties:
                   appliedSince:
                     description: Since when all objects have been applied.

@@ -98,7 +98,7 @@ spec:
                   - version
                   type: object
                   x-kubernetes-validations:
-                  - message: 'clusterResourceSelectors: objects are overridden by name; give a name and no labelSelector'
+                  - message: "clusterResourceSelectors: objects are overridden by name; give a name and no labelSelector"
                     rule: has(self.name) && self.name != '' && !has(self.labelSelector)
                 maxItems: 20
                 minItems: 1
@@ -204,7 +204,7 @@ spec:
                                         description: Name of the property.
                                         type: string
                                       sortOrder:
-                                        description: '`Descending` favours large values, `Ascending` small ones.'
+                                        description: "`Descending` favours large values, `Ascending` small ones."
                                         enum:
                                         - Descending
                                         - Ascending
@@ -250,7 +250,7 @@ spec:
                             - message: path of a JSON patch must start with / and not end with it
                               rule: self.path.startsWith('/') && !self.path.endsWith('/')
                             - message: path of a JSON patch must not be in kind, apiVersion or status
-                              rule: '!(self.path in [''/kind'', ''/apiVersion'', ''/status'']) && !self.path.startsWith(''/kind/'') && !self.path.startsWith(''/apiVersion/'') && !self.path.startsWith(''/status/'')'
+                              rule: "!(self.path in ['/kind', '/apiVersion', '/status']) && !self.path.startsWith('/kind/') && !self.path.startsWith('/apiVersion/') && !self.path.startsWith('/status/')"
                             - message: path of a JSON patch in metadata must be in labels or annotations
                               rule: self.path != '/metadata' && (!self.path.startsWith('/metadata/') || self.path in ['/metadata/labels', '/metadata/annotations'] || self.path.startsWith('/metadata/labels/') || self.path.startsWith('/metadata/annotations/'))
                           maxItems: 20
@@ -265,8 +265,8 @@ spec:
                           type: string
                       type: object
                       x-kubernetes-validations:
-                      - message: 'overrideRules: a rule of type JSONPatch needs jsonPatchOverrides; a rule of type Delete must not have any'
-                        rule: 'has(self.overrideType) && self.overrideType == ''Delete'' ? !has(self.jsonPatchOverrides) : has(self.jsonPatchOverrides)'
+                      - message: "overrideRules: a rule of type JSONPatch needs jsonPatchOverrides; a rule of type Delete must not have any"
+                        rule: "has(self.overrideType) && self.overrideType == 'Delete' ? !has(self.jsonPatchOverrides) : has(self.jsonPatchOverrides)"
                     maxItems: 20
                     minItems: 1
                     type: array
@@ -279,7 +279,7 @@ spec:
             type: object
             x-kubernetes-validations:
             - message: placement is immutable
-              rule: 'has(oldSelf.placement) ? has(self.placement) && self.placement == oldSelf.placement : !has(self.placement)'
+              rule: "has(oldSelf.placement) ? has(self.placement) && self.placement == oldSelf.placement : !has(self.placement)"
         required:
         - spec
         type: object
@@ -287,7 +287,7 @@ spec:
         - message: metadata.name must be shorter than 64 characters
           rule: size(self.metadata.name) < 64
         - message: placement of a ClusterResourceOverride must have scope Cluster
-          rule: '!has(self.spec.placement) || !has(self.spec.placement.scope) || self.spec.placement.scope != ''Namespaced'''
+          rule: "!has(self.spec.placement) || !has(self.spec.placement.scope) || self.spec.placement.scope != 'Namespaced'"
     served: true
     storage: false
   - name: v1alpha1
@@ -372,7 +372,7 @@ spec:
                   - version
                   type: object
                   x-kubernetes-validations:
-                  - message: 'clusterResourceSelectors: objects are overridden by name; give a name and no labelSelector'
+                  - message: "clusterResourceSelectors: objects are overridden by name; give a name and no labelSelector"
                     rule: has(self.name) && self.name != '' && !has(self.labelSelector)
                 maxItems: 20
                 minItems: 1
@@ -478,7 +478,7 @@ spec:
                                         description: Name of the property.
                                         type: string
                                       sortOrder:
-                                        description: '`Descending` favours large values, `Ascending` small ones.'
+                                        description: "`Descending` favours large values, `Ascending` small ones."
                                         enum:
                                         - Descending
                                         - Ascending
@@ -524,7 +524,7 @@ spec:
                             - message: path of a JSON patch must start with / and not end with it
                               rule: self.path.startsWith('/') && !self.path.endsWith('/')
                             - message: path of a JSON patch must not be in kind, apiVersion or status
-                              rule: '!(self.path in [''/kind'', ''/apiVersion'', ''/status'']) && !self.path.startsWith(''/kind/'') && !self.path.startsWith(''/apiVersion/'') && !self.path.startsWith(''/status/'')'
+                              rule: "!(self.path in ['/kind', '/apiVersion', '/status']) && !self.path.startsWith('/kind/') && !self.path.startsWith('/apiVersion/') && !self.path.startsWith('/status/')"
                             - message: path of a JSON patch in metadata must be in labels or annotations
                               rule: self.path != '/metadata' && (!self.path.startsWith('/metadata/') || self.path in ['/metadata/labels', '/metadata/annotations'] || self.path.startsWith('/metadata/labels/') || self.path.startsWith('/metadata/annotations/'))
                           maxItems: 20
@@ -539,8 +539,8 @@ spec:
                           type: string
                       type: object
                       x-kubernetes-validations:
-                      - message: 'overrideRules: a rule of type JSONPatch needs jsonPatchOverrides; a rule of type Delete must not have any'
-                        rule: 'has(self.overrideType) && self.overrideType == ''Delete'' ? !has(self.jsonPatchOverrides) : has(self.jsonPatchOverrides)'
+                      - message: "overrideRules: a rule of type JSONPatch needs jsonPatchOverrides; a rule of type Delete must not have any"
+                        rule: "has(self.overrideType) && self.overrideType == 'Delete' ? !has(self.jsonPatchOverrides) : has(self.jsonPatchOverrides)"
                     maxItems: 20
                     minItems: 1
                     type: array
@@ -553,7 +553,7 @@ spec:
             type: object
             x-kubernetes-validations:
             - message: placement is immutable
-              rule: 'has(oldSelf.placement) ? has(self.placement) && self.placement == oldSelf.placement : !has(self.placement)'
+              rule: "has(oldSelf.placement) ? has(self.placement) && self.placement == oldSelf.placement : !has(self.placement)"
         required:
         - spec
         type: object
@@ -561,7 +561,7 @@ spec:
         - message: metadata.name must be shorter than 64 characters
           rule: size(self.metadata.name) < 64
         - message: placement of a ClusterResourceOverride must have scope Cluster
-          rule: '!has(self.spec.placement) || !has(self.spec.placement.scope) || self.spec.placement.scope != ''Namespaced'''
+          rule: "!has(self.spec.placement) || !has(self.spec.placement.scope) || self.spec.placement.scope != 'Namespaced'"
     served: true
     storage: false
   - name: v1beta1
@@ -646,7 +646,7 @@ spec:
                   - version
                   type: object
                   x-kubernetes-validations:
-                  - message: 'clusterResourceSelectors: objects are overridden by name; give a name and no labelSelector'
+                  - message: "clusterResourceSelectors: objects are overridden by name; give a name and no labelSelector"
                     rule: has(self.name) && self.name != '' && !has(self.labelSelector)
                 maxItems: 20
                 minItems: 1
@@ -752,7 +752,7 @@ spec:
                                         description: Name of the property.
                                         type: string
                                       sortOrder:
-                                        description: '`Descending` favours large values, `Ascending` small ones.'
+                                        description: "`Descending` favours large values, `Ascending` small ones."
                                         enum:
                                         - Descending
                                         - Ascending
@@ -798,7 +798,7 @@ spec:
                             - message: path of a JSON patch must start with / and not end with it
                               rule: self.path.startsWith('/') && !self.path.endsWith('/')
                             - message: path of a JSON patch must not be in kind, apiVersion or status
-                              rule: '!(self.path in [''/kind'', ''/apiVersion'', ''/status'']) && !self.path.startsWith(''/kind/'') && !self.path.startsWith(''/apiVersion/'') && !self.path.startsWith(''/status/'')'
+                              rule: "!(self.path in ['/kind', '/apiVersion', '/status']) && !self.path.startsWith('/kind/') && !self.path.startsWith('/apiVersion/') && !self.path.startsWith('/status/')"
                             - message: path of a JSON patch in metadata must be in labels or annotations
                               rule: self.path != '/metadata' && (!self.path.startsWith('/metadata/') || self.path in ['/metadata/labels', '/metadata/annotations'] || self.path.startsWith('/metadata/labels/') || self.path.startsWith('/metadata/annotations/'))
                           maxItems: 20
@@ -813,8 +813,8 @@ spec:
                           type: string
                       type: object
                       x-kubernetes-validations:
-                      - message: 'overrideRules: a rule of type JSONPatch needs jsonPatchOverrides; a rule of type Delete must not have any'
-                        rule: 'has(self.overrideType) && self.overrideType == ''Delete'' ? !has(self.jsonPatchOverrides) : has(self.jsonPatchOverrides)'
+                      - message: "overrideRules: a rule of type JSONPatch needs jsonPatchOverrides; a rule of type Delete must not have any"
+                        rule: "has(self.overrideType) && self.overrideType == 'Delete' ? !has(self.jsonPatchOverrides) : has(self.jsonPatchOverrides)"
                     maxItems: 20
                     minItems: 1
                     type: array
@@ -827,7 +827,7 @@ spec:
             type: object
             x-kubernetes-validations:
             - message: placement is immutable
-              rule: 'has(oldSelf.placement) ? has(self.placement) && self.placement == oldSelf.placement : !has(self.placement)'
+              rule: "has(oldSelf.placement) ? has(self.placement) && self.placement == oldSelf.placement : !has(self.placement)"
         required:
         - spec
         type: object
@@ -835,6 +835,6 @@ spec:
         - message: metadata.name must be shorter than 64 characters
           rule: size(self.metadata.name) < 64
         - message: placement of a ClusterResourceOverride must have scope Cluster
-          rule: '!has(self.spec.placement) || !has(self.spec.placement.scope) || self.spec.placement.scope != ''Namespaced'''
+          rule: "!has(self.spec.placement) || !has(self.spec.placement.scope) || self.spec.placement.scope != 'Namespaced'"
     served: true
     storage: true

@@ -206,7 +206,7 @@ spec:
                                             description: Name of the property.
                                             type: string
                                           sortOrder:
-                                            description: '`Descending` favours large values, `Ascending` small ones.'
+                                            description: "`Descending` favours large values, `Ascending` small ones."
                                             enum:
                                             - Descending
                                             - Ascending
@@ -268,7 +268,7 @@ spec:
                 type: object
                 x-kubernetes-validations:
                 - message: placement is immutable
-                  rule: 'has(oldSelf.placement) ? has(self.placement) && self.placement == oldSelf.placement : !has(self.placement)'
+                  rule: "has(oldSelf.placement) ? has(self.placement) && self.placement == oldSelf.placement : !has(self.placement)"
             required:
             - overrideHash
             - overrideSpec
@@ -471,7 +471,7 @@ spec:
                                             description: Name of the property.
                                             type: string
                                           sortOrder:
-                                            description: '`Descending` favours large values, `Ascending` small ones.'
+                                            description: "`Descending` favours large values, `Ascending` small ones."
                                             enum:
                                             - Descending
                                             - Ascending
@@ -533,7 +533,7 @@ spec:
                 type: object
                 x-kubernetes-validations:
                 - message: placement is immutable
-                  rule: 'has(oldSelf.placement) ? has(self.placement) && self.placement == oldSelf.placement : !has(self.placement)'
+                  rule: "has(oldSelf.placement) ? has(self.placement) && self.placement == oldSelf.placement : !has(self.placement)"
             required:
             - overrideHash
             - overrideSpec
@@ -736,7 +736,7 @@ spec:
                                             description: Name of the property.
                                             type: string
                                           sortOrder:
-                                            description: '`Descending` favours large values, `Ascending` small ones.'
+                                            description: "`Descending` favours large values, `Ascending` small ones."
                                             enum:
                                             - Descending
                                             - Ascending
@@ -798,7 +798,7 @@ spec:
                 type: object
                 x-kubernetes-validations:
                 - message: placement is immutable
-                  rule: 'has(oldSelf.placement) ? has(self.placement) && self.placement == oldSelf.placement : !has(self.placement)'
+                  rule: "has(oldSelf.placement) ? has(self.placement) && self.placement == oldSelf.placement : !has(self.placement)"
             required:
             - overrideHash
             - overrideSpec

@@ -46,7 +46,7 @@ spec:
                 x-kubernetes-int-or-string: true
                 x-kubernetes-validations:
                 - message: maxUnavailable must be a non-negative number or a percentage from 0% to 100%
-                  rule: 'type(self) == string ? self.matches(''^(100|[0-9]{1,2})%$'') : self >= 0'
+                  rule: "type(self) == string ? self.matches('^(100|[0-9]{1,2})%$') : self >= 0"
               minAvailable:
                 anyOf:
                 - type: integer
@@ -57,11 +57,11 @@ spec:
                 x-kubernetes-int-or-string: true
                 x-kubernetes-validations:
                 - message: minAvailable must be a non-negative number or a percentage from 0% to 100%
-                  rule: 'type(self) == string ? self.matches(''^(100|[0-9]{1,2})%$'') : self >= 0'
+                  rule: "type(self) == string ? self.matches('^(100|[0-9]{1,2})%$') : self >= 0"
             type: object
             x-kubernetes-validations:
             - message: maxUnavailable and minAvailable are mutually exclusive
-              rule: '!(has(self.maxUnavailable) && has(self.minAvailable))'
+              rule: "!(has(self.maxUnavailable) && has(self.minAvailable))"
         required:
         - spec
         type: object
@@ -95,7 +95,7 @@ spec:
                 x-kubernetes-int-or-string: true
                 x-kubernetes-validations:
                 - message: maxUnavailable must be a non-negative number or a percentage from 0% to 100%
-                  rule: 'type(self) == string ? self.matches(''^(100|[0-9]{1,2})%$'') : self >= 0'
+                  rule: "type(self) == string ? self.matches('^(100|[0-9]{1,2})%$') : self >= 0"
               minAvailable:
                 anyOf:
                 - type: integer
@@ -106,11 +106,11 @@ spec:
                 x-kubernetes-int-or-string: true
                 x-kubernetes-validations:
                 - message: minAvailable must be a non-negative number or a percentage from 0% to 100%
-                  rule: 'type(self) == string ? self.matches(''^(100|[0-9]{1,2})%$'') : self >= 0'
+                  rule: "type(self) == string ? self.matches('^(100|[0-9]{1,2})%$') : self >= 0"
             type: object
             x-kubernetes-validations:
             - message: maxUnavailable and minAvailable are mutually exclusive
-              rule: '!(has(self.maxUnavailable) && has(self.minAvailable))'
+              rule: "!(has(self.maxUnavailable) && has(self.minAvailable))"
         required:
         - spec
         type: object
@@ -144,7 +144,7 @@ spec:
                 x-kubernetes-int-or-string: true
                 x-kubernetes-validations:
                 - message: maxUnavailable must be a non-negative number or a percentage from 0% to 100%
-                  rule: 'type(self) == string ? self.matches(''^(100|[0-9]{1,2})%$'') : self >= 0'
+                  rule: "type(self) == string ? self.matches('^(100|[0-9]{1,2})%$') : self >= 0"
               minAvailable:
                 anyOf:
                 - type: integer
@@ -155,11 +155,11 @@ spec:
                 x-kubernetes-int-or-string: true
                 x-kubernetes-validations:
                 - message: minAvailable must be a non-negative number or a percentage from 0% to 100%
-                  rule: 'type(self) == string ? self.matches(''^(100|[0-9]{1,2})%$'') : self >= 0'
+                  rule: "type(self) == string ? self.matches('^(100|[0-9]{1,2})%$') : self >= 0"
             type: object
             x-kubernetes-validations:
             - message: maxUnavailable and minAvailable are mutually exclusive
-              rule: '!(has(self.maxUnavailable) && has(self.minAvailable))'
+              rule: "!(has(self.maxUnavailable) && has(self.minAvailable))"
         required:
         - spec
         type: object

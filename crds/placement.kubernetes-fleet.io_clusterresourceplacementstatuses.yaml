@@ -75,8 +75,8 @@ spec:
                     status:
                       description: status of the condition, one of True, False, Unknown.
                       enum:
-                      - 'True'
-                      - 'False'
+                      - "True"
+                      - "False"
                       - Unknown
                       type: string
                     type:
@@ -96,11 +96,11 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               failedResourceIndex:
-                description: 'Extension: number of the version that the condition AutoRun reports as not rolled out.'
+                description: "Extension: number of the version that the condition AutoRun reports as not rolled out."
                 minimum: 0
                 type: integer
               gated:
-                description: 'Extension: what the placement''s class holds back. It still waits if the class is removed.'
+                description: "Extension: what the placement's class holds back. It still waits if the class is removed."
                 properties:
                   versionForRuns:
                     description: Digest of the latest version, if update runs roll it out although the strategy is not External.
@@ -120,7 +120,7 @@ spec:
                 description: Number of the version that this status describes. Empty if clusters run different versions (strategy External).
                 type: string
               omitted:
-                description: 'Extension: what this status has no entries for, while the condition StatusTruncated is True.'
+                description: "Extension: what this status has no entries for, while the condition StatusTruncated is True."
                 properties:
                   available:
                     description: How many of those clusters are available. Unset if the placement is complete or only reports differences.
@@ -194,8 +194,8 @@ spec:
                           status:
                             description: status of the condition, one of True, False, Unknown.
                             enum:
-                            - 'True'
-                            - 'False'
+                            - "True"
+                            - "False"
                             - Unknown
                             type: string
                           type:
@@ -400,8 +400,8 @@ spec:
                               status:
                                 description: status of the condition, one of True, False, Unknown.
                                 enum:
-                                - 'True'
-                                - 'False'
+                                - "True"
+                                - "False"
                                 - Unknown
                                 type: string
                               type:
@@ -460,9 +460,9 @@ spec:
                       maxItems: 100
                       type: array
                     leftoverPlacements:
-                      description: 'Extension: objects that are no longer desired but can''t be deleted.'
+                      description: "Extension: objects that are no longer desired but can't be deleted."
                       items:
-                        description: 'Extension: an object that is no longer desired but can''t be deleted.'
+                        description: "Extension: an object that is no longer desired but can't be deleted."
                         properties:
                           envelope:
                             description: The envelope that contains the object.
@@ -511,7 +511,7 @@ spec:
                       maxItems: 100
                       type: array
                     notPicked:
-                      description: 'Extension: in an entry without a cluster, why the scheduler has not picked one of the others.'
+                      description: "Extension: in an entry without a cluster, why the scheduler has not picked one of the others."
                       type: string
                     observedResourceIndex:
                       description: |-
@@ -519,7 +519,7 @@ spec:
                         waits for a hook, the conditions describe that one.
                       type: string
                     omits:
-                      description: 'Extension: what an entry leaves out to limit the size of the status. The cluster''s binding has the details.'
+                      description: "Extension: what an entry leaves out to limit the size of the status. The cluster's binding has the details."
                       enum:
                       - Change
                       - Diffs
@@ -527,12 +527,12 @@ spec:
                       - Leftovers
                       type: string
                     scaledToZero:
-                      description: 'Extension: whether an available object is scaled to zero.'
+                      description: "Extension: whether an available object is scaled to zero."
                       type: boolean
                   type: object
                 type: array
               rollback:
-                description: 'Extension: the rollback that the condition RollbackComplete is about.'
+                description: "Extension: the rollback that the condition RollbackComplete is about."
                 properties:
                   back:
                     description: How many of those have the target available, including those that never left it.
@@ -575,7 +575,7 @@ spec:
                 - selected
                 type: object
               schedulingNotes:
-                description: 'Extension: the problems and omissions that the message of Scheduled names after its count of clusters.'
+                description: "Extension: the problems and omissions that the message of Scheduled names after its count of clusters."
                 type: string
               selectedResources:
                 description: The resources of the version that this status describes.
@@ -624,7 +624,7 @@ spec:
                   type: object
                 type: array
               versions:
-                description: 'Extension: the latest version, and those that clusters run or are about to get. Oldest first.'
+                description: "Extension: the latest version, and those that clusters run or are about to get. Oldest first."
                 items:
                   description: What people call a version. Authors write these texts, so nothing may depend on them.
                   properties:
@@ -750,8 +750,8 @@ spec:
                     status:
                       description: status of the condition, one of True, False, Unknown.
                       enum:
-                      - 'True'
-                      - 'False'
+                      - "True"
+                      - "False"
                       - Unknown
                       type: string
                     type:
@@ -771,11 +771,11 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               failedResourceIndex:
-                description: 'Extension: number of the version that the condition AutoRun reports as not rolled out.'
+                description: "Extension: number of the version that the condition AutoRun reports as not rolled out."
                 minimum: 0
                 type: integer
               gated:
-                description: 'Extension: what the placement''s class holds back. It still waits if the class is removed.'
+                description: "Extension: what the placement's class holds back. It still waits if the class is removed."
                 properties:
                   versionForRuns:
                     description: Digest of the latest version, if update runs roll it out although the strategy is not External.
@@ -795,7 +795,7 @@ spec:
                 description: Number of the version that this status describes. Empty if clusters run different versions (strategy External).
                 type: string
               omitted:
-                description: 'Extension: what this status has no entries for, while the condition StatusTruncated is True.'
+                description: "Extension: what this status has no entries for, while the condition StatusTruncated is True."
                 properties:
                   available:
                     description: How many of those clusters are available. Unset if the placement is complete or only reports differences.
@@ -869,8 +869,8 @@ spec:
                           status:
                             description: status of the condition, one of True, False, Unknown.
                             enum:
-                            - 'True'
-                            - 'False'
+                            - "True"
+                            - "False"
                             - Unknown
                             type: string
                           type:
@@ -1075,8 +1075,8 @@ spec:
                               status:
                                 description: status of the condition, one of True, False, Unknown.
                                 enum:
-                                - 'True'
-                                - 'False'
+                                - "True"
+                                - "False"
                                 - Unknown
                                 type: string
                               type:
@@ -1135,9 +1135,9 @@ spec:
                       maxItems: 100
                       type: array
                     leftoverPlacements:
-                      description: 'Extension: objects that are no longer desired but can''t be deleted.'
+                      description: "Extension: objects that are no longer desired but can't be deleted."
                       items:
-                        description: 'Extension: an object that is no longer desired but can''t be deleted.'
+                        description: "Extension: an object that is no longer desired but can't be deleted."
                         properties:
                           envelope:
                             description: The envelope that contains the object.
@@ -1186,7 +1186,7 @@ spec:
                       maxItems: 100
                       type: array
                     notPicked:
-                      description: 'Extension: in an entry without a cluster, why the scheduler has not picked one of the others.'
+                      description: "Extension: in an entry without a cluster, why the scheduler has not picked one of the others."
                       type: string
                     observedResourceIndex:
                       description: |-
@@ -1194,7 +1194,7 @@ spec:
                         waits for a hook, the conditions describe that one.
                       type: string
                     omits:
-                      description: 'Extension: what an entry leaves out to limit the size of the status. The cluster''s binding has the details.'
+                      description: "Extension: what an entry leaves out to limit the size of the status. The cluster's binding has the details."
                       enum:
                       - Change
                       - Diffs
@@ -1202,12 +1202,12 @@ spec:
                       - Leftovers
                       type: string
                     scaledToZero:
-                      description: 'Extension: whether an available object is scaled to zero.'
+                      description: "Extension: whether an available object is scaled to zero."
                       type: boolean
                   type: object
                 type: array
               rollback:
-                description: 'Extension: the rollback that the condition RollbackComplete is about.'
+                description: "Extension: the rollback that the condition RollbackComplete is about."
                 properties:
                   back:
                     description: How many of those have the target available, including those that never left it.
@@ -1250,7 +1250,7 @@ spec:
                 - selected
                 type: object
               schedulingNotes:
-                description: 'Extension: the problems and omissions that the message of Scheduled names after its count of clusters.'
+                description: "Extension: the problems and omissions that the message of Scheduled names after its count of clusters."
                 type: string
               selectedResources:
                 description: The resources of the version that this status describes.
@@ -1299,7 +1299,7 @@ spec:
                   type: object
                 type: array
               versions:
-                description: 'Extension: the latest version, and those that clusters run or are about to get. Oldest first.'
+                description: "Extension: the latest version, and those that clusters run or are about to get. Oldest first."
                 items:
                   description: What people call a version. Authors write these texts, so nothing may depend on them.
                   properties:

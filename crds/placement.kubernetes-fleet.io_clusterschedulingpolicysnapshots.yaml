@@ -127,7 +127,7 @@ spec:
                                           description: Name of the property.
                                           type: string
                                         sortOrder:
-                                          description: '`Descending` favours large values, `Ascending` small ones.'
+                                          description: "`Descending` favours large values, `Ascending` small ones."
                                           enum:
                                           - Descending
                                           - Ascending
@@ -225,7 +225,7 @@ spec:
                                           description: Name of the property.
                                           type: string
                                         sortOrder:
-                                          description: '`Descending` favours large values, `Ascending` small ones.'
+                                          description: "`Descending` favours large values, `Ascending` small ones."
                                           enum:
                                           - Descending
                                           - Ascending
@@ -329,7 +329,7 @@ spec:
             description: Observed state. The scheduler's decisions.
             properties:
               conditions:
-                description: '`Scheduled`.'
+                description: "`Scheduled`."
                 items:
                   description: Condition contains details for one aspect of the current state of this API Resource.
                   properties:
@@ -355,8 +355,8 @@ spec:
                     status:
                       description: status of the condition, one of True, False, Unknown.
                       enum:
-                      - 'True'
-                      - 'False'
+                      - "True"
+                      - "False"
                       - Unknown
                       type: string
                     type:
@@ -531,7 +531,7 @@ spec:
                                           description: Name of the property.
                                           type: string
                                         sortOrder:
-                                          description: '`Descending` favours large values, `Ascending` small ones.'
+                                          description: "`Descending` favours large values, `Ascending` small ones."
                                           enum:
                                           - Descending
                                           - Ascending
@@ -629,7 +629,7 @@ spec:
                                           description: Name of the property.
                                           type: string
                                         sortOrder:
-                                          description: '`Descending` favours large values, `Ascending` small ones.'
+                                          description: "`Descending` favours large values, `Ascending` small ones."
                                           enum:
                                           - Descending
                                           - Ascending
@@ -733,7 +733,7 @@ spec:
             description: Observed state. The scheduler's decisions.
             properties:
               conditions:
-                description: '`Scheduled`.'
+                description: "`Scheduled`."
                 items:
                   description: Condition contains details for one aspect of the current state of this API Resource.
                   properties:
@@ -759,8 +759,8 @@ spec:
                     status:
                       description: status of the condition, one of True, False, Unknown.
                       enum:
-                      - 'True'
-                      - 'False'
+                      - "True"
+                      - "False"
                       - Unknown
                       type: string
                     type:

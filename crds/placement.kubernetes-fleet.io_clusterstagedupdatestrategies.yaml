@@ -90,7 +90,7 @@ spec:
                       maxItems: 1
                       type: array
                     failureThreshold:
-                      description: 'Extension: how many clusters of the stage may fail.'
+                      description: "Extension: how many clusters of the stage may fail."
                       properties:
                         count:
                           description: Kinds of failure to count. Defaults to all kinds.
@@ -275,7 +275,7 @@ spec:
                       maxItems: 1
                       type: array
                     failureThreshold:
-                      description: 'Extension: how many clusters of the stage may fail.'
+                      description: "Extension: how many clusters of the stage may fail."
                       properties:
                         count:
                           description: Kinds of failure to count. Defaults to all kinds.
@@ -460,7 +460,7 @@ spec:
                       maxItems: 1
                       type: array
                     failureThreshold:
-                      description: 'Extension: how many clusters of the stage may fail.'
+                      description: "Extension: how many clusters of the stage may fail."
                       properties:
                         count:
                           description: Kinds of failure to count. Defaults to all kinds.

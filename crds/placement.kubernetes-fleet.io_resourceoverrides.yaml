@@ -133,7 +133,7 @@ spec:
                                         description: Name of the property.
                                         type: string
                                       sortOrder:
-                                        description: '`Descending` favours large values, `Ascending` small ones.'
+                                        description: "`Descending` favours large values, `Ascending` small ones."
                                         enum:
                                         - Descending
                                         - Ascending
@@ -179,7 +179,7 @@ spec:
                             - message: path of a JSON patch must start with / and not end with it
                               rule: self.path.startsWith('/') && !self.path.endsWith('/')
                             - message: path of a JSON patch must not be in kind, apiVersion or status
-                              rule: '!(self.path in [''/kind'', ''/apiVersion'', ''/status'']) && !self.path.startsWith(''/kind/'') && !self.path.startsWith(''/apiVersion/'') && !self.path.startsWith(''/status/'')'
+                              rule: "!(self.path in ['/kind', '/apiVersion', '/status']) && !self.path.startsWith('/kind/') && !self.path.startsWith('/apiVersion/') && !self.path.startsWith('/status/')"
                             - message: path of a JSON patch in metadata must be in labels or annotations
                               rule: self.path != '/metadata' && (!self.path.startsWith('/metadata/') || self.path in ['/metadata/labels', '/metadata/annotations'] || self.path.startsWith('/metadata/labels/') || self.path.startsWith('/metadata/annotations/'))
                           maxItems: 20
@@ -194,8 +194,8 @@ spec:
                           type: string
                       type: object
                       x-kubernetes-validations:
-                      - message: 'overrideRules: a rule of type JSONPatch needs jsonPatchOverrides; a rule of type Delete must not have any'
-                        rule: 'has(self.overrideType) && self.overrideType == ''Delete'' ? !has(self.jsonPatchOverrides) : has(self.jsonPatchOverrides)'
+                      - message: "overrideRules: a rule of type JSONPatch needs jsonPatchOverrides; a rule of type Delete must not have any"
+                        rule: "has(self.overrideType) && self.overrideType == 'Delete' ? !has(self.jsonPatchOverrides) : has(self.jsonPatchOverrides)"
                     maxItems: 20
                     minItems: 1
                     type: array
@@ -226,7 +226,7 @@ spec:
                   - version
                   type: object
                   x-kubernetes-validations:
-                  - message: 'resourceSelectors: objects are overridden by name; give a name'
+                  - message: "resourceSelectors: objects are overridden by name; give a name"
                     rule: self.name != ''
                 maxItems: 20
                 minItems: 1
@@ -237,7 +237,7 @@ spec:
             type: object
             x-kubernetes-validations:
             - message: placement is immutable
-              rule: 'has(oldSelf.placement) ? has(self.placement) && self.placement == oldSelf.placement : !has(self.placement)'
+              rule: "has(oldSelf.placement) ? has(self.placement) && self.placement == oldSelf.placement : !has(self.placement)"
         required:
         - spec
         type: object
@@ -363,7 +363,7 @@ spec:
                                         description: Name of the property.
                                         type: string
                                       sortOrder:
-                                        description: '`Descending` favours large values, `Ascending` small ones.'
+                                        description: "`Descending` favours large values, `Ascending` small ones."
                                         enum:
                                         - Descending
                                         - Ascending
@@ -409,7 +409,7 @@ spec:
                             - message: path of a JSON patch must start with / and not end with it
                               rule: self.path.startsWith('/') && !self.path.endsWith('/')
                             - message: path of a JSON patch must not be in kind, apiVersion or status
-                              rule: '!(self.path in [''/kind'', ''/apiVersion'', ''/status'']) && !self.path.startsWith(''/kind/'') && !self.path.startsWith(''/apiVersion/'') && !self.path.startsWith(''/status/'')'
+                              rule: "!(self.path in ['/kind', '/apiVersion', '/status']) && !self.path.startsWith('/kind/') && !self.path.startsWith('/apiVersion/') && !self.path.startsWith('/status/')"
                             - message: path of a JSON patch in metadata must be in labels or annotations
                               rule: self.path != '/metadata' && (!self.path.startsWith('/metadata/') || self.path in ['/metadata/labels', '/metadata/annotations'] || self.path.startsWith('/metadata/labels/') || self.path.startsWith('/metadata/annotations/'))
                           maxItems: 20
@@ -424,8 +424,8 @@ spec:
                           type: string
                       type: object
                       x-kubernetes-validations:
-                      - message: 'overrideRules: a rule of type JSONPatch needs jsonPatchOverrides; a rule of type Delete must not have any'
-                        rule: 'has(self.overrideType) && self.overrideType == ''Delete'' ? !has(self.jsonPatchOverrides) : has(self.jsonPatchOverrides)'
+                      - message: "overrideRules: a rule of type JSONPatch needs jsonPatchOverrides; a rule of type Delete must not have any"
+                        rule: "has(self.overrideType) && self.overrideType == 'Delete' ? !has(self.jsonPatchOverrides) : has(self.jsonPatchOverrides)"
                     maxItems: 20
                     minItems: 1
                     type: array
@@ -456,7 +456,7 @@ spec:
                   - version
                   type: object
                   x-kubernetes-validations:
-                  - message: 'resourceSelectors: objects are overridden by name; give a name'
+                  - message: "resourceSelectors: objects are overridden by name; give a name"
                     rule: self.name != ''
                 maxItems: 20
                 minItems: 1
@@ -467,7 +467,7 @@ spec:
             type: object
             x-kubernetes-validations:
             - message: placement is immutable
-              rule: 'has(oldSelf.placement) ? has(self.placement) && self.placement == oldSelf.placement : !has(self.placement)'
+              rule: "has(oldSelf.placement) ? has(self.placement) && self.placement == oldSelf.placement : !has(self.placement)"
         required:
         - spec
         type: object
@@ -593,7 +593,7 @@ spec:
                                         description: Name of the property.
                                         type: string
                                       sortOrder:
-                                        description: '`Descending` favours large values, `Ascending` small ones.'
+                                        description: "`Descending` favours large values, `Ascending` small ones."
                                         enum:
                                         - Descending
                                         - Ascending
@@ -639,7 +639,7 @@ spec:
                             - message: path of a JSON patch must start with / and not end with it
                               rule: self.path.startsWith('/') && !self.path.endsWith('/')
                             - message: path of a JSON patch must not be in kind, apiVersion or status
-                              rule: '!(self.path in [''/kind'', ''/apiVersion'', ''/status'']) && !self.path.startsWith(''/kind/'') && !self.path.startsWith(''/apiVersion/'') && !self.path.startsWith(''/status/'')'
+                              rule: "!(self.path in ['/kind', '/apiVersion', '/status']) && !self.path.startsWith('/kind/') && !self.path.startsWith('/apiVersion/') && !self.path.startsWith('/status/')"
                             - message: path of a JSON patch in metadata must be in labels or annotations
                               rule: self.path != '/metadata' && (!self.path.startsWith('/metadata/') || self.path in ['/metadata/labels', '/metadata/annotations'] || self.path.startsWith('/metadata/labels/') || self.path.startsWith('/metadata/annotations/'))
                           maxItems: 20
@@ -654,8 +654,8 @@ spec:
                           type: string
                       type: object
                       x-kubernetes-validations:
-                      - message: 'overrideRules: a rule of type JSONPatch needs jsonPatchOverrides; a rule of type Delete must not have any'
-                        rule: 'has(self.overrideType) && self.overrideType == ''Delete'' ? !has(self.jsonPatchOverrides) : has(self.jsonPatchOverrides)'
+                      - message: "overrideRules: a rule of type JSONPatch needs jsonPatchOverrides; a rule of type Delete must not have any"
+                        rule: "has(self.overrideType) && self.overrideType == 'Delete' ? !has(self.jsonPatchOverrides) : has(self.jsonPatchOverrides)"
                     maxItems: 20
                     minItems: 1
                     type: array
@@ -686,7 +686,7 @@ spec:
                   - version
                   type: object
                   x-kubernetes-validations:
-                  - message: 'resourceSelectors: objects are overridden by name; give a name'
+                  - message: "resourceSelectors: objects are overridden by name; give a name"
                     rule: self.name != ''
                 maxItems: 20
                 minItems: 1
@@ -697,7 +697,7 @@ spec:
             type: object
             x-kubernetes-validations:
             - message: placement is immutable
-              rule: 'has(oldSelf.placement) ? has(self.placement) && self.placement == oldSelf.placement : !has(self.placement)'
+              rule: "has(oldSelf.placement) ? has(self.placement) && self.placement == oldSelf.placement : !has(self.placement)"
         required:
         - spec
         type: object

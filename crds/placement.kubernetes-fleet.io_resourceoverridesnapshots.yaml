@@ -140,7 +140,7 @@ spec:
                                             description: Name of the property.
                                             type: string
                                           sortOrder:
-                                            description: '`Descending` favours large values, `Ascending` small ones.'
+                                            description: "`Descending` favours large values, `Ascending` small ones."
                                             enum:
                                             - Descending
                                             - Ascending
@@ -228,7 +228,7 @@ spec:
                 type: object
                 x-kubernetes-validations:
                 - message: placement is immutable
-                  rule: 'has(oldSelf.placement) ? has(self.placement) && self.placement == oldSelf.placement : !has(self.placement)'
+                  rule: "has(oldSelf.placement) ? has(self.placement) && self.placement == oldSelf.placement : !has(self.placement)"
             required:
             - overrideHash
             - overrideSpec
@@ -365,7 +365,7 @@ spec:
                                             description: Name of the property.
                                             type: string
                                           sortOrder:
-                                            description: '`Descending` favours large values, `Ascending` small ones.'
+                                            description: "`Descending` favours large values, `Ascending` small ones."
                                             enum:
                                             - Descending
                                             - Ascending
@@ -453,7 +453,7 @@ spec:
                 type: object
                 x-kubernetes-validations:
                 - message: placement is immutable
-                  rule: 'has(oldSelf.placement) ? has(self.placement) && self.placement == oldSelf.placement : !has(self.placement)'
+                  rule: "has(oldSelf.placement) ? has(self.placement) && self.placement == oldSelf.placement : !has(self.placement)"
             required:
             - overrideHash
             - overrideSpec
@@ -590,7 +590,7 @@ spec:
                                             description: Name of the property.
                                             type: string
                                           sortOrder:
-                                            description: '`Descending` favours large values, `Ascending` small ones.'
+                                            description: "`Descending` favours large values, `Ascending` small ones."
                                             enum:
                                             - Descending
                                             - Ascending
@@ -678,7 +678,7 @@ spec:
                 type: object
                 x-kubernetes-validations:
                 - message: placement is immutable
-                  rule: 'has(oldSelf.placement) ? has(self.placement) && self.placement == oldSelf.placement : !has(self.placement)'
+                  rule: "has(oldSelf.placement) ? has(self.placement) && self.placement == oldSelf.placement : !has(self.placement)"
             required:
             - overrideHash
             - overrideSpec

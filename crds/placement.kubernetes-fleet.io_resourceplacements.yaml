@@ -169,7 +169,7 @@ spec:
                                           description: Name of the property.
                                           type: string
                                         sortOrder:
-                                          description: '`Descending` favours large values, `Ascending` small ones.'
+                                          description: "`Descending` favours large values, `Ascending` small ones."
                                           enum:
                                           - Descending
                                           - Ascending
@@ -181,7 +181,7 @@ spec:
                                   type: object
                                   x-kubernetes-validations:
                                   - message: propertySelector is not allowed in a preferred affinity term; use propertySorter
-                                    rule: '!has(self.propertySelector)'
+                                    rule: "!has(self.propertySelector)"
                                 weight:
                                   description: Score for a matching cluster. A negative weight makes the cluster less preferred.
                                   format: int32
@@ -284,7 +284,7 @@ spec:
                                           description: Name of the property.
                                           type: string
                                         sortOrder:
-                                          description: '`Descending` favours large values, `Ascending` small ones.'
+                                          description: "`Descending` favours large values, `Ascending` small ones."
                                           enum:
                                           - Descending
                                           - Ascending
@@ -312,7 +312,7 @@ spec:
                     maxItems: 100
                     type: array
                     x-kubernetes-validations:
-                    - message: 'clusterNames must be names of member clusters: at most 63 lower-case letters, digits, ''-'' and ''.'''
+                    - message: "clusterNames must be names of member clusters: at most 63 lower-case letters, digits, '-' and '.'"
                       rule: self.all(x, size(x) < 64 && x.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'))
                     - message: clusterNames must not name a cluster twice
                       rule: self.all(x, self.exists_one(y, x == y))
@@ -360,10 +360,10 @@ spec:
                         rule: self.operator != 'Exists' || !has(self.value) || self.value == ''
                       - message: toleration key needs to be set, when operator is not Exists
                         rule: (has(self.key) && self.key != '') || self.operator == 'Exists'
-                      - message: 'toleration key must be a qualified name: at most 63 letters, digits, ''-'', ''_'' and ''.'', with an optional DNS prefix and ''/'''
-                        rule: '!has(self.key) || self.key == '''' || self.key.matches(''^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'') && self.key.indexOf(''/'') <= 253'
-                      - message: 'toleration value must be a label value: at most 63 letters, digits, ''-'', ''_'' and ''.'''
-                        rule: '!has(self.value) || self.value.matches(''^([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?$'')'
+                      - message: "toleration key must be a qualified name: at most 63 letters, digits, '-', '_' and '.', with an optional DNS prefix and '/'"
+                        rule: "!has(self.key) || self.key == '' || self.key.matches('^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$') && self.key.indexOf('/') <= 253"
+                      - message: "toleration value must be a label value: at most 63 letters, digits, '-', '_' and '.'"
+                        rule: "!has(self.value) || self.value.matches('^([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?$')"
                     maxItems: 100
                     type: array
                     x-kubernetes-validations:
@@ -410,7 +410,7 @@ spec:
                   rule: self.placementType != 'PickN' || !has(self.clusterNames)
                 - message: numberOfClusters is required when placementType is PickN
                   rule: self.placementType != 'PickN' || has(self.numberOfClusters)
-                - message: 'preferredDuringSchedulingIgnoredDuringExecution is not allowed when placementType is PickAll: there is nothing to prefer'
+                - message: "preferredDuringSchedulingIgnoredDuringExecution is not allowed when placementType is PickAll: there is nothing to prefer"
                   rule: self.placementType != 'PickAll' || !has(self.affinity) || !has(self.affinity.clusterAffinity) || !has(self.affinity.clusterAffinity.preferredDuringSchedulingIgnoredDuringExecution) || size(self.affinity.clusterAffinity.preferredDuringSchedulingIgnoredDuringExecution) == 0
               resourceSelectors:
                 description: Resources to place. The placement includes every resource that matches any selector.
@@ -565,7 +565,7 @@ spec:
                       Extension: fields that the clusters control. Windlass sets them when it creates an object and ignores later
                       differences.
                     items:
-                      description: 'Extension: fields of the matching objects that the clusters control.'
+                      description: "Extension: fields of the matching objects that the clusters control."
                       properties:
                         group:
                           description: API group. Defaults to the core group.
@@ -620,7 +620,7 @@ spec:
                     type: object
                     x-kubernetes-validations:
                     - message: when reportBackStrategy.type is Mirror, a destination must be specified
-                      rule: '!(self.type == ''Mirror'' && !has(self.destination))'
+                      rule: "!(self.type == 'Mirror' && !has(self.destination))"
                   rollingUpdate:
                     description: Limits of a rolling update. Allowed only with type RollingUpdate.
                     properties:
@@ -629,7 +629,7 @@ spec:
                         - type: integer
                         - type: string
                         default: 25%
-                        description: 'Extra clusters allowed above the target: a number, or a percentage of it, rounded up.'
+                        description: "Extra clusters allowed above the target: a number, or a percentage of it, rounded up."
                         pattern: ^((100|[0-9]{1,2})%|[0-9]+)$
                         x-kubernetes-int-or-string: true
                       maxUnavailable:
@@ -637,7 +637,7 @@ spec:
                         - type: integer
                         - type: string
                         default: 25%
-                        description: 'Maximum number of clusters that are not ready: a number, or a percentage of the target, rounded up.'
+                        description: "Maximum number of clusters that are not ready: a number, or a percentage of the target, rounded up."
                         pattern: ^((100|[0-9]{1,2})%|[0-9]+)$
                         x-kubernetes-int-or-string: true
                       unavailablePeriodSeconds:
@@ -650,9 +650,9 @@ spec:
                     type: object
                     x-kubernetes-validations:
                     - message: maxUnavailable must not be negative
-                      rule: '!has(self.maxUnavailable) || type(self.maxUnavailable) != int || self.maxUnavailable >= 0'
+                      rule: "!has(self.maxUnavailable) || type(self.maxUnavailable) != int || self.maxUnavailable >= 0"
                     - message: maxSurge must not be negative
-                      rule: '!has(self.maxSurge) || type(self.maxSurge) != int || self.maxSurge >= 0'
+                      rule: "!has(self.maxSurge) || type(self.maxSurge) != int || self.maxSurge >= 0"
                   timeout:
                     description: |-
                       Extension: time limit for a reachable cluster to become ready in its desired state, such as 10m or 1h30m. After
@@ -668,7 +668,7 @@ spec:
                     type: string
                     x-kubernetes-validations:
                     - message: cannot change rollout strategy type from 'External' to other types
-                      rule: '!(self != ''External'' && oldSelf == ''External'')'
+                      rule: "!(self != 'External' && oldSelf == 'External')"
                 type: object
                 x-kubernetes-validations:
                 - message: rollingUpdate is not allowed when the strategy type is External
@@ -678,17 +678,17 @@ spec:
             type: object
             x-kubernetes-validations:
             - message: policy cannot be removed once set
-              rule: '!(has(oldSelf.policy) && !has(self.policy))'
+              rule: "!(has(oldSelf.policy) && !has(self.policy))"
             - message: at most one resourceSelector may have selectionScope NamespaceWithResourceSelectors
               rule: size(self.resourceSelectors.filter(x, x.group == '' && x.version == 'v1' && x.kind == 'Namespace' && x.selectionScope == 'NamespaceWithResourceSelectors')) <= 1
             - message: a resourceSelector with selectionScope NamespaceWithResourceSelectors needs a name and no labelSelector
               rule: self.resourceSelectors.filter(x, x.group == '' && x.version == 'v1' && x.kind == 'Namespace' && x.selectionScope == 'NamespaceWithResourceSelectors').all(x, has(x.name) && x.name != '' && !has(x.labelSelector))
             - message: a resourceSelector with selectionScope NamespaceWithResourceSelectors must be the only Namespace selector
-              rule: '!self.resourceSelectors.exists(x, x.group == '''' && x.version == ''v1'' && x.kind == ''Namespace'' && x.selectionScope == ''NamespaceWithResourceSelectors'') || size(self.resourceSelectors.filter(x, x.group == '''' && x.version == ''v1'' && x.kind == ''Namespace'')) == 1'
+              rule: "!self.resourceSelectors.exists(x, x.group == '' && x.version == 'v1' && x.kind == 'Namespace' && x.selectionScope == 'NamespaceWithResourceSelectors') || size(self.resourceSelectors.filter(x, x.group == '' && x.version == 'v1' && x.kind == 'Namespace')) == 1"
             - message: placementType is immutable; a placement without a policy has PickAll
               rule: has(oldSelf.policy) || !has(self.policy) || self.policy.placementType == 'PickAll'
             - message: strategy cannot be removed once its type is External
-              rule: '!has(oldSelf.strategy) || oldSelf.strategy.type != ''External'' || has(self.strategy)'
+              rule: "!has(oldSelf.strategy) || oldSelf.strategy.type != 'External' || has(self.strategy)"
           status:
             default:
               observedGeneration: -1
@@ -721,8 +721,8 @@ spec:
                     status:
                       description: status of the condition, one of True, False, Unknown.
                       enum:
-                      - 'True'
-                      - 'False'
+                      - "True"
+                      - "False"
                       - Unknown
                       type: string
                     type:
@@ -742,11 +742,11 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               failedResourceIndex:
-                description: 'Extension: number of the version that the condition AutoRun reports as not rolled out.'
+                description: "Extension: number of the version that the condition AutoRun reports as not rolled out."
                 minimum: 0
                 type: integer
               gated:
-                description: 'Extension: what the placement''s class holds back. It still waits if the class is removed.'
+                description: "Extension: what the placement's class holds back. It still waits if the class is removed."
                 properties:
                   versionForRuns:
                     description: Digest of the latest version, if update runs roll it out although the strategy is not External.
@@ -766,7 +766,7 @@ spec:
                 description: Number of the version that this status describes. Empty if clusters run different versions (strategy External).
                 type: string
               omitted:
-                description: 'Extension: what this status has no entries for, while the condition StatusTruncated is True.'
+                description: "Extension: what this status has no entries for, while the condition StatusTruncated is True."
                 properties:
                   available:
                     description: How many of those clusters are available. Unset if the placement is complete or only reports differences.
@@ -840,8 +840,8 @@ spec:
                           status:
                             description: status of the condition, one of True, False, Unknown.
                             enum:
-                            - 'True'
-                            - 'False'
+                            - "True"
+                            - "False"
                             - Unknown
                             type: string
                           type:
@@ -1046,8 +1046,8 @@ spec:
                               status:
                                 description: status of the condition, one of True, False, Unknown.
                                 enum:
-                                - 'True'
-                                - 'False'
+                                - "True"
+                                - "False"
                                 - Unknown
                                 type: string
                               type:
@@ -1106,9 +1106,9 @@ spec:
                       maxItems: 100
                       type: array
                     leftoverPlacements:
-                      description: 'Extension: objects that are no longer desired but can''t be deleted.'
+                      description: "Extension: objects that are no longer desired but can't be deleted."
                       items:
-                        description: 'Extension: an object that is no longer desired but can''t be deleted.'
+                        description: "Extension: an object that is no longer desired but can't be deleted."
                         properties:
                           envelope:
                             description: The envelope that contains the object.
@@ -1157,7 +1157,7 @@ spec:
                       maxItems: 100
                       type: array
                     notPicked:
-                      description: 'Extension: in an entry without a cluster, why the scheduler has not picked one of the others.'
+                      description: "Extension: in an entry without a cluster, why the scheduler has not picked one of the others."
                       type: string
                     observedResourceIndex:
                       description: |-
@@ -1165,7 +1165,7 @@ spec:
                         waits for a hook, the conditions describe that one.
                       type: string
                     omits:
-                      description: 'Extension: what an entry leaves out to limit the size of the status. The cluster''s binding has the details.'
+                      description: "Extension: what an entry leaves out to limit the size of the status. The cluster's binding has the details."
                       enum:
                       - Change
                       - Diffs
@@ -1173,12 +1173,12 @@ spec:
                       - Leftovers
                       type: string
                     scaledToZero:
-                      description: 'Extension: whether an available object is scaled to zero.'
+                      description: "Extension: whether an available object is scaled to zero."
                       type: boolean
                   type: object
                 type: array
               rollback:
-                description: 'Extension: the rollback that the condition RollbackComplete is about.'
+                description: "Extension: the rollback that the condition RollbackComplete is about."
                 properties:
                   back:
                     description: How many of those have the target available, including those that never left it.
@@ -1221,7 +1221,7 @@ spec:
                 - selected
                 type: object
               schedulingNotes:
-                description: 'Extension: the problems and omissions that the message of Scheduled names after its count of clusters.'
+                description: "Extension: the problems and omissions that the message of Scheduled names after its count of clusters."
                 type: string
               selectedResources:
                 description: The resources of the version that this status describes.
@@ -1270,7 +1270,7 @@ spec:
                   type: object
                 type: array
               versions:
-                description: 'Extension: the latest version, and those that clusters run or are about to get. Oldest first.'
+                description: "Extension: the latest version, and those that clusters run or are about to get. Oldest first."
                 items:
                   description: What people call a version. Authors write these texts, so nothing may depend on them.
                   properties:
@@ -1494,7 +1494,7 @@ spec:
                                           description: Name of the property.
                                           type: string
                                         sortOrder:
-                                          description: '`Descending` favours large values, `Ascending` small ones.'
+                                          description: "`Descending` favours large values, `Ascending` small ones."
                                           enum:
                                           - Descending
                                           - Ascending
@@ -1506,7 +1506,7 @@ spec:
                                   type: object
                                   x-kubernetes-validations:
                                   - message: propertySelector is not allowed in a preferred affinity term; use propertySorter
-                                    rule: '!has(self.propertySelector)'
+                                    rule: "!has(self.propertySelector)"
                                 weight:
                                   description: Score for a matching cluster. A negative weight makes the cluster less preferred.
                                   format: int32
@@ -1609,7 +1609,7 @@ spec:
                                           description: Name of the property.
                                           type: string
                                         sortOrder:
-                                          description: '`Descending` favours large values, `Ascending` small ones.'
+                                          description: "`Descending` favours large values, `Ascending` small ones."
                                           enum:
                                           - Descending
                                           - Ascending
@@ -1637,7 +1637,7 @@ spec:
                     maxItems: 100
                     type: array
                     x-kubernetes-validations:
-                    - message: 'clusterNames must be names of member clusters: at most 63 lower-case letters, digits, ''-'' and ''.'''
+                    - message: "clusterNames must be names of member clusters: at most 63 lower-case letters, digits, '-' and '.'"
                       rule: self.all(x, size(x) < 64 && x.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$'))
                     - message: clusterNames must not name a cluster twice
                       rule: self.all(x, self.exists_one(y, x == y))
@@ -1685,10 +1685,10 @@ spec:
                         rule: self.operator != 'Exists' || !has(self.value) || self.value == ''
                       - message: toleration key needs to be set, when operator is not Exists
                         rule: (has(self.key) && self.key != '') || self.operator == 'Exists'
-                      - message: 'toleration key must be a qualified name: at most 63 letters, digits, ''-'', ''_'' and ''.'', with an optional DNS prefix and ''/'''
-                        rule: '!has(self.key) || self.key == '''' || self.key.matches(''^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'') && self.key.indexOf(''/'') <= 253'
-                      - message: 'toleration value must be a label value: at most 63 letters, digits, ''-'', ''_'' and ''.'''
-                        rule: '!has(self.value) || self.value.matches(''^([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?$'')'
+                      - message: "toleration key must be a qualified name: at most 63 letters, digits, '-', '_' and '.', with an optional DNS prefix and '/'"
+                        rule: "!has(self.key) || self.key == '' || self.key.matches('^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$') && self.key.indexOf('/') <= 253"
+                      - message: "toleration value must be a label value: at most 63 letters, digits, '-', '_' and '.'"
+                        rule: "!has(self.value) || self.value.matches('^([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?$')"
                     maxItems: 100
                     type: array
                     x-kubernetes-validations:
@@ -1735,7 +1735,7 @@ spec:
                   rule: self.placementType != 'PickN' || !has(self.clusterNames)
                 - message: numberOfClusters is required when placementType is PickN
                   rule: self.placementType != 'PickN' || has(self.numberOfClusters)
-                - message: 'preferredDuringSchedulingIgnoredDuringExecution is not allowed when placementType is PickAll: there is nothing to prefer'
+                - message: "preferredDuringSchedulingIgnoredDuringExecution is not allowed when placementType is PickAll: there is nothing to prefer"
                   rule: self.placementType != 'PickAll' || !has(self.affinity) || !has(self.affinity.clusterAffinity) || !has(self.affinity.clusterAffinity.preferredDuringSchedulingIgnoredDuringExecution) || size(self.affinity.clusterAffinity.preferredDuringSchedulingIgnoredDuringExecution) == 0
               resourceSelectors:
                 description: Resources to place. The placement includes every resource that matches any selector.
@@ -1890,7 +1890,7 @@ spec:
                       Extension: fields that the clusters control. Windlass sets them when it creates an object and ignores later
                       differences.
                     items:
-                      description: 'Extension: fields of the matching objects that the clusters control.'
+                      description: "Extension: fields of the matching objects that the clusters control."
                       properties:
                         group:
                           description: API group. Defaults to the core group.
@@ -1945,7 +1945,7 @@ spec:
                     type: object
                     x-kubernetes-validations:
                     - message: when reportBackStrategy.type is Mirror, a destination must be specified
-                      rule: '!(self.type == ''Mirror'' && !has(self.destination))'
+                      rule: "!(self.type == 'Mirror' && !has(self.destination))"
                   rollingUpdate:
                     description: Limits of a rolling update. Allowed only with type RollingUpdate.
                     properties:
@@ -1954,7 +1954,7 @@ spec:
                         - type: integer
                         - type: string
                         default: 25%
-                        description: 'Extra clusters allowed above the target: a number, or a percentage of it, rounded up.'
+                        description: "Extra clusters allowed above the target: a number, or a percentage of it, rounded up."
                         pattern: ^((100|[0-9]{1,2})%|[0-9]+)$
                         x-kubernetes-int-or-string: true
                       maxUnavailable:
@@ -1962,7 +1962,7 @@ spec:
                         - type: integer
                         - type: string
                         default: 25%
-                        description: 'Maximum number of clusters that are not ready: a number, or a percentage of the target, rounded up.'
+                        description: "Maximum number of clusters that are not ready: a number, or a percentage of the target, rounded up."
                         pattern: ^((100|[0-9]{1,2})%|[0-9]+)$
                         x-kubernetes-int-or-string: true
                       unavailablePeriodSeconds:
@@ -1975,9 +1975,9 @@ spec:
                     type: object
                     x-kubernetes-validations:
                     - message: maxUnavailable must not be negative
-                      rule: '!has(self.maxUnavailable) || type(self.maxUnavailable) != int || self.maxUnavailable >= 0'
+                      rule: "!has(self.maxUnavailable) || type(self.maxUnavailable) != int || self.maxUnavailable >= 0"
                     - message: maxSurge must not be negative
-                      rule: '!has(self.maxSurge) || type(self.maxSurge) != int || self.maxSurge >= 0'
+                      rule: "!has(self.maxSurge) || type(self.maxSurge) != int || self.maxSurge >= 0"
                   timeout:
                     description: |-
                       Extension: time limit for a reachable cluster to become ready in its desired state, such as 10m or 1h30m. After
@@ -1993,7 +1993,7 @@ spec:
                     type: string
                     x-kubernetes-validations:
                     - message: cannot change rollout strategy type from 'External' to other types
-                      rule: '!(self != ''External'' && oldSelf == ''External'')'
+                      rule: "!(self != 'External' && oldSelf == 'External')"
                 type: object
                 x-kubernetes-validations:
                 - message: rollingUpdate is not allowed when the strategy type is External
@@ -2003,17 +2003,17 @@ spec:
             type: object
             x-kubernetes-validations:
             - message: policy cannot be removed once set
-              rule: '!(has(oldSelf.policy) && !has(self.policy))'
+              rule: "!(has(oldSelf.policy) && !has(self.policy))"
             - message: at most one resourceSelector may have selectionScope NamespaceWithResourceSelectors
               rule: size(self.resourceSelectors.filter(x, x.group == '' && x.version == 'v1' && x.kind == 'Namespace' && x.selectionScope == 'NamespaceWithResourceSelectors')) <= 1
             - message: a resourceSelector with selectionScope NamespaceWithResourceSelectors needs a name and no labelSelector
               rule: self.resourceSelectors.filter(x, x.group == '' && x.version == 'v1' && x.kind == 'Namespace' && x.selectionScope == 'NamespaceWithResourceSelectors').all(x, has(x.name) && x.name != '' && !has(x.labelSelector))
             - message: a resourceSelector with selectionScope NamespaceWithResourceSelectors must be the only Namespace selector
-              rule: '!self.resourceSelectors.exists(x, x.group == '''' && x.version == ''v1'' && x.kind == ''Namespace'' && x.selectionScope == ''NamespaceWithResourceSelectors'') || size(self.resourceSelectors.filter(x, x.group == '''' && x.version == ''v1'' && x.kind == ''Namespace'')) == 1'
+              rule: "!self.resourceSelectors.exists(x, x.group == '' && x.version == 'v1' && x.kind == 'Namespace' && x.selectionScope == 'NamespaceWithResourceSelectors') || size(self.resourceSelectors.filter(x, x.group == '' && x.version == 'v1' && x.kind == 'Namespace')) == 1"
             - message: placementType is immutable; a placement without a policy has PickAll
               rule: has(oldSelf.policy) || !has(self.policy) || self.policy.placementType == 'PickAll'
             - message: strategy cannot be removed once its type is External
-              rule: '!has(oldSelf.strategy) || oldSelf.strategy.type != ''External'' || has(self.strategy)'
+              rule: "!has(oldSelf.strategy) || oldSelf.strategy.type != 'External' || has(self.strategy)"
           status:
             default:
               observedGeneration: -1
@@ -2046,8 +2046,8 @@ spec:
                     status:
                       description: status of the condition, one of True, False, Unknown.
                       enum:
-                      - 'True'
-                      - 'False'
+                      - "True"
+                      - "False"
                       - Unknown
                       type: string
                     type:
@@ -2067,11 +2067,11 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               failedResourceIndex:
-                description: 'Extension: number of the version that the condition AutoRun reports as not rolled out.'
+                description: "Extension: number of the version that the condition AutoRun reports as not rolled out."
                 minimum: 0
                 type: integer
               gated:
-                description: 'Extension: what the placement''s class holds back. It still waits if the class is removed.'
+                description: "Extension: what the placement's class holds back. It still waits if the class is removed."
                 properties:
                   versionForRuns:
                     description: Digest of the latest version, if update runs roll it out although the strategy is not External.
@@ -2091,7 +2091,7 @@ spec:
                 description: Number of the version that this status describes. Empty if clusters run different versions (strategy External).
                 type: string
               omitted:
-                description: 'Extension: what this status has no entries for, while the condition StatusTruncated is True.'
+                description: "Extension: what this status has no entries for, while the condition StatusTruncated is True."
                 properties:
                   available:
                     description: How many of those clusters are available. Unset if the placement is complete or only reports differences.
@@ -2165,8 +2165,8 @@ spec:
                           status:
                             description: status of the condition, one of True, False, Unknown.
                             enum:
-                            - 'True'
-                            - 'False'
+                            - "True"
+                            - "False"
                             - Unknown
                             type: string
                           type:
@@ -2371,8 +2371,8 @@ spec:
                               status:
                                 description: status of the condition, one of True, False, Unknown.
                                 enum:
-                                - 'True'
-                                - 'False'
+                                - "True"
+                                - "False"
                                 - Unknown
                                 type: string
                               type:
@@ -2431,9 +2431,9 @@ spec:
                       maxItems: 100
                       type: array
                     leftoverPlacements:
-                      description: 'Extension: objects that are no longer desired but can''t be deleted.'
+                      description: "Extension: objects that are no longer desired but can't be deleted."
                       items:
-                        description: 'Extension: an object that is no longer desired but can''t be deleted.'
+                        description: "Extension: an object that is no longer desired but can't be deleted."
                         properties:
                           envelope:
                             description: The envelope that contains the object.
@@ -2482,7 +2482,7 @@ spec:
                       maxItems: 100
                       type: array
                     notPicked:
-                      description: 'Extension: in an entry without a cluster, why the scheduler has not picked one of the others.'
+                      description: "Extension: in an entry without a cluster, why the scheduler has not picked one of the others."
                       type: string
                     observedResourceIndex:
                       description: |-
@@ -2490,7 +2490,7 @@ spec:
                         waits for a hook, the conditions describe that one.
                       type: string
                     omits:
-                      description: 'Extension: what an entry leaves out to limit the size of the status. The cluster''s binding has the details.'
+                      description: "Extension: what an entry leaves out to limit the size of the status. The cluster's binding has the details."
                       enum:
                       - Change
                       - Diffs
@@ -2498,12 +2498,12 @@ spec:
                       - Leftovers
                       type: string
                     scaledToZero:
-                      description: 'Extension: whether an available object is scaled to zero.'
+                      description: "Extension: whether an available object is scaled to zero."
                       type: boolean
                   type: object
                 type: array
               rollback:
-                description: 'Extension: the rollback that the condition RollbackComplete is about.'
+                description: "Extension: the rollback that the condition RollbackComplete is about."
                 properties:
                   back:
                     description: How many of those have the target available, including those that never left it.
@@ -2546,7 +2546,7 @@ spec:
                 - selected
                 type: object
               schedulingNotes:
-                description: 'Extension: the problems and omissions that the message of Scheduled names after its count of clusters.'
+                description: "Extension: the problems and omissions that the message of Scheduled names after its count of clusters."
                 type: string
               selectedResources:
                 description: The resources of the version that this status describes.
@@ -2595,7 +2595,7 @@ spec:
                   type: object
                 type: array
               versions:
-                description: 'Extension: the latest version, and those that clusters run or are about to get. Oldest first.'
+                description: "Extension: the latest version, and those that clusters run or are about to get. Oldest first."
                 items:
                   description: What people call a version. Authors write these texts, so nothing may depend on them.
                   properties:

@@ -64,7 +64,7 @@ spec:
             description: Desired state.
             properties:
               failureThreshold:
-                description: 'Extension: how many clusters may fail in the whole run. If unset, failures don''t end the run.'
+                description: "Extension: how many clusters may fail in the whole run. If unset, failures don't end the run."
                 properties:
                   count:
                     description: Kinds of failure to count. Defaults to all kinds.
@@ -142,14 +142,14 @@ spec:
             - stagedRolloutStrategyName
             type: object
             x-kubernetes-validations:
-            - message: 'state cannot go from Initialize to Stop: the run has not started'
-              rule: '!has(oldSelf.state) || oldSelf.state != ''Initialize'' || !has(self.state) || self.state != ''Stop'''
+            - message: "state cannot go from Initialize to Stop: the run has not started"
+              rule: "!has(oldSelf.state) || oldSelf.state != 'Initialize' || !has(self.state) || self.state != 'Stop'"
             - message: state cannot go from Run to Initialize; use Stop
-              rule: '!has(oldSelf.state) || oldSelf.state != ''Run'' || (has(self.state) && self.state != ''Initialize'')'
+              rule: "!has(oldSelf.state) || oldSelf.state != 'Run' || (has(self.state) && self.state != 'Initialize')"
             - message: state cannot go from Stop to Initialize; use Run
-              rule: '!has(oldSelf.state) || oldSelf.state != ''Stop'' || (has(self.state) && self.state != ''Initialize'')'
+              rule: "!has(oldSelf.state) || oldSelf.state != 'Stop' || (has(self.state) && self.state != 'Initialize')"
             - message: resourceSnapshotIndex is immutable; create another run for another version
-              rule: '(has(self.resourceSnapshotIndex) ? self.resourceSnapshotIndex : '''') == (has(oldSelf.resourceSnapshotIndex) ? oldSelf.resourceSnapshotIndex : '''')'
+              rule: "(has(self.resourceSnapshotIndex) ? self.resourceSnapshotIndex : '') == (has(oldSelf.resourceSnapshotIndex) ? oldSelf.resourceSnapshotIndex : '')"
           status:
             description: Observed state. Progress of the run.
             properties:
@@ -197,10 +197,10 @@ spec:
                     type: string
                 type: object
               blocked:
-                description: 'Extension: what blocks the clusters in progress. The message of Progressing ends with it.'
+                description: "Extension: what blocks the clusters in progress. The message of Progressing ends with it."
                 type: string
               compressedClusters:
-                description: 'Extension: the entries of all clusters, if they are too large for one object. The stages then show only a summary of them. The value is base64 of gzip of a JSON list with one list of entries per stage.'
+                description: "Extension: the entries of all clusters, if they are too large for one object. The stages then show only a summary of them. The value is base64 of gzip of a JSON list with one list of entries per stage."
                 type: string
               conditions:
                 description: |-
@@ -231,8 +231,8 @@ spec:
                     status:
                       description: status of the condition, one of True, False, Unknown.
                       enum:
-                      - 'True'
-                      - 'False'
+                      - "True"
+                      - "False"
                       - Unknown
                       type: string
                     type:
@@ -289,8 +289,8 @@ spec:
                               status:
                                 description: status of the condition, one of True, False, Unknown.
                                 enum:
-                                - 'True'
-                                - 'False'
+                                - "True"
+                                - "False"
                                 - Unknown
                                 type: string
                               type:
@@ -355,8 +355,8 @@ spec:
                               status:
                                 description: status of the condition, one of True, False, Unknown.
                                 enum:
-                                - 'True'
-                                - 'False'
+                                - "True"
+                                - "False"
                                 - Unknown
                                 type: string
                               type:
@@ -400,7 +400,7 @@ spec:
                             type: string
                           type: array
                         conditions:
-                          description: 'Started, Succeeded; extensions: Skipped, InReach.'
+                          description: "Started, Succeeded; extensions: Skipped, InReach."
                           items:
                             description: Condition contains details for one aspect of the current state of this API Resource.
                             properties:
@@ -426,8 +426,8 @@ spec:
                               status:
                                 description: status of the condition, one of True, False, Unknown.
                                 enum:
-                                - 'True'
-                                - 'False'
+                                - "True"
+                                - "False"
                                 - Unknown
                                 type: string
                               type:
@@ -447,7 +447,7 @@ spec:
                           - type
                           x-kubernetes-list-type: map
                         previous:
-                          description: 'Extension: state of the cluster before the run updated it. Unset if the run has not updated it.'
+                          description: "Extension: state of the cluster before the run updated it. Unset if the run has not updated it."
                           properties:
                             applyStrategy:
                               description: The previous apply strategy, if it differs from the run's.
@@ -564,8 +564,8 @@ spec:
                         status:
                           description: status of the condition, one of True, False, Unknown.
                           enum:
-                          - 'True'
-                          - 'False'
+                          - "True"
+                          - "False"
                           - Unknown
                           type: string
                         type:
@@ -600,7 +600,7 @@ spec:
                 - stageName
                 type: object
               joinedClusters:
-                description: 'Extension: names of the clusters chosen after the run was initialized. They wait for the next run.'
+                description: "Extension: names of the clusters chosen after the run was initialized. They wait for the next run."
                 items:
                   type: string
                 maxItems: 1000
@@ -656,8 +656,8 @@ spec:
                                 status:
                                   description: status of the condition, one of True, False, Unknown.
                                   enum:
-                                  - 'True'
-                                  - 'False'
+                                  - "True"
+                                  - "False"
                                   - Unknown
                                   type: string
                                 type:
@@ -722,8 +722,8 @@ spec:
                                 status:
                                   description: status of the condition, one of True, False, Unknown.
                                   enum:
-                                  - 'True'
-                                  - 'False'
+                                  - "True"
+                                  - "False"
                                   - Unknown
                                   type: string
                                 type:
@@ -767,7 +767,7 @@ spec:
                               type: string
                             type: array
                           conditions:
-                            description: 'Started, Succeeded; extensions: Skipped, InReach.'
+                            description: "Started, Succeeded; extensions: Skipped, InReach."
                             items:
                               description: Condition contains details for one aspect of the current state of this API Resource.
                               properties:
@@ -793,8 +793,8 @@ spec:
                                 status:
                                   description: status of the condition, one of True, False, Unknown.
                                   enum:
-                                  - 'True'
-                                  - 'False'
+                                  - "True"
+                                  - "False"
                                   - Unknown
                                   type: string
                                 type:
@@ -814,7 +814,7 @@ spec:
                             - type
                             x-kubernetes-list-type: map
                           previous:
-                            description: 'Extension: state of the cluster before the run updated it. Unset if the run has not updated it.'
+                            description: "Extension: state of the cluster before the run updated it. Unset if the run has not updated it."
                             properties:
                               applyStrategy:
                                 description: The previous apply strategy, if it differs from the run's.
@@ -931,8 +931,8 @@ spec:
                           status:
                             description: status of the condition, one of True, False, Unknown.
                             enum:
-                            - 'True'
-                            - 'False'
+                            - "True"
+                            - "False"
                             - Unknown
                             type: string
                           type:
@@ -1016,7 +1016,7 @@ spec:
                           maxItems: 1
                           type: array
                         failureThreshold:
-                          description: 'Extension: how many clusters of the stage may fail.'
+                          description: "Extension: how many clusters of the stage may fail."
                           properties:
                             count:
                               description: Kinds of failure to count. Defaults to all kinds.
@@ -1153,8 +1153,8 @@ spec:
                                 status:
                                   description: status of the condition, one of True, False, Unknown.
                                   enum:
-                                  - 'True'
-                                  - 'False'
+                                  - "True"
+                                  - "False"
                                   - Unknown
                                   type: string
                                 type:
@@ -1219,8 +1219,8 @@ spec:
                                 status:
                                   description: status of the condition, one of True, False, Unknown.
                                   enum:
-                                  - 'True'
-                                  - 'False'
+                                  - "True"
+                                  - "False"
                                   - Unknown
                                   type: string
                                 type:
@@ -1264,7 +1264,7 @@ spec:
                               type: string
                             type: array
                           conditions:
-                            description: 'Started, Succeeded; extensions: Skipped, InReach.'
+                            description: "Started, Succeeded; extensions: Skipped, InReach."
                             items:
                               description: Condition contains details for one aspect of the current state of this API Resource.
                               properties:
@@ -1290,8 +1290,8 @@ spec:
                                 status:
                                   description: status of the condition, one of True, False, Unknown.
                                   enum:
-                                  - 'True'
-                                  - 'False'
+                                  - "True"
+                                  - "False"
                                   - Unknown
                                   type: string
                                 type:
@@ -1311,7 +1311,7 @@ spec:
                             - type
                             x-kubernetes-list-type: map
                           previous:
-                            description: 'Extension: state of the cluster before the run updated it. Unset if the run has not updated it.'
+                            description: "Extension: state of the cluster before the run updated it. Unset if the run has not updated it."
                             properties:
                               applyStrategy:
                                 description: The previous apply strategy, if it differs from the run's.
@@ -1428,8 +1428,8 @@ spec:
                           status:
                             description: status of the condition, one of True, False, Unknown.
                             enum:
-                            - 'True'
-                            - 'False'
+                            - "True"
+                            - "False"
                             - Unknown
                             type: string
                           type:
@@ -1521,7 +1521,7 @@ spec:
             description: Desired state.
             properties:
               failureThreshold:
-                description: 'Extension: how many clusters may fail in the whole run. If unset, failures don''t end the run.'
+                description: "Extension: how many clusters may fail in the whole run. If unset, failures don't end the run."
                 properties:
                   count:
                     description: Kinds of failure to count. Defaults to all kinds.
@@ -1599,14 +1599,14 @@ spec:
             - stagedRolloutStrategyName
             type: object
             x-kubernetes-validations:
-            - message: 'state cannot go from Initialize to Stop: the run has not started'
-              rule: '!has(oldSelf.state) || oldSelf.state != ''Initialize'' || !has(self.state) || self.state != ''Stop'''
+            - message: "state cannot go from Initialize to Stop: the run has not started"
+              rule: "!has(oldSelf.state) || oldSelf.state != 'Initialize' || !has(self.state) || self.state != 'Stop'"
             - message: state cannot go from Run to Initialize; use Stop
-              rule: '!has(oldSelf.state) || oldSelf.state != ''Run'' || (has(self.state) && self.state != ''Initialize'')'
+              rule: "!has(oldSelf.state) || oldSelf.state != 'Run' || (has(self.state) && self.state != 'Initialize')"
             - message: state cannot go from Stop to Initialize; use Run
-              rule: '!has(oldSelf.state) || oldSelf.state != ''Stop'' || (has(self.state) && self.state != ''Initialize'')'
+              rule: "!has(oldSelf.state) || oldSelf.state != 'Stop' || (has(self.state) && self.state != 'Initialize')"
             - message: resourceSnapshotIndex is immutable; create another run for another version
-              rule: '(has(self.resourceSnapshotIndex) ? self.resourceSnapshotIndex : '''') == (has(oldSelf.resourceSnapshotIndex) ? oldSelf.resourceSnapshotIndex : '''')'
+              rule: "(has(self.resourceSnapshotIndex) ? self.resourceSnapshotIndex : '') == (has(oldSelf.resourceSnapshotIndex) ? oldSelf.resourceSnapshotIndex : '')"
           status:
             description: Observed state. Progress of the run.
             properties:
@@ -1654,10 +1654,10 @@ spec:
                     type: string
                 type: object
               blocked:
-                description: 'Extension: what blocks the clusters in progress. The message of Progressing ends with it.'
+                description: "Extension: what blocks the clusters in progress. The message of Progressing ends with it."
                 type: string
               compressedClusters:
-                description: 'Extension: the entries of all clusters, if they are too large for one object. The stages then show only a summary of them. The value is base64 of gzip of a JSON list with one list of entries per stage.'
+                description: "Extension: the entries of all clusters, if they are too large for one object. The stages then show only a summary of them. The value is base64 of gzip of a JSON list with one list of entries per stage."
                 type: string
               conditions:
                 description: |-
@@ -1688,8 +1688,8 @@ spec:
                     status:
                       description: status of the condition, one of True, False, Unknown.
                       enum:
-                      - 'True'
-                      - 'False'
+                      - "True"
+                      - "False"
                       - Unknown
                       type: string
                     type:
@@ -1746,8 +1746,8 @@ spec:
                               status:
                                 description: status of the condition, one of True, False, Unknown.
                                 enum:
-                                - 'True'
-                                - 'False'
+                                - "True"
+                                - "False"
                                 - Unknown
                                 type: string
                               type:
@@ -1812,8 +1812,8 @@ spec:
                               status:
                                 description: status of the condition, one of True, False, Unknown.
                                 enum:
-                                - 'True'
-                                - 'False'
+                                - "True"
+                                - "False"
                                 - Unknown
                                 type: string
                               type:
@@ -1857,7 +1857,7 @@ spec:
                             type: string
                           type: array
                         conditions:
-                          description: 'Started, Succeeded; extensions: Skipped, InReach.'
+                          description: "Started, Succeeded; extensions: Skipped, InReach."
                           items:
                             description: Condition contains details for one aspect of the current state of this API Resource.
                             properties:
@@ -1883,8 +1883,8 @@ spec:
                               status:
                                 description: status of the condition, one of True, False, Unknown.
                                 enum:
-                                - 'True'
-                                - 'False'
+                                - "True"
+                                - "False"
                                 - Unknown
                                 type: string
                               type:
@@ -1904,7 +1904,7 @@ spec:
                           - type
                           x-kubernetes-list-type: map
                         previous:
-                          description: 'Extension: state of the cluster before the run updated it. Unset if the run has not updated it.'
+                          description: "Extension: state of the cluster before the run updated it. Unset if the run has not updated it."
                           properties:
                             applyStrategy:
                               description: The previous apply strategy, if it differs from the run's.
@@ -2021,8 +2021,8 @@ spec:
                         status:
                           description: status of the condition, one of True, False, Unknown.
                           enum:
-                          - 'True'
-                          - 'False'
+                          - "True"
+                          - "False"
                           - Unknown
                           type: string
                         type:
@@ -2057,7 +2057,7 @@ spec:
                 - stageName
                 type: object
               joinedClusters:
-                description: 'Extension: names of the clusters chosen after the run was initialized. They wait for the next run.'
+                description: "Extension: names of the clusters chosen after the run was initialized. They wait for the next run."
                 items:
                   type: string
                 maxItems: 1000
@@ -2113,8 +2113,8 @@ spec:
                                 status:
                                   description: status of the condition, one of True, False, Unknown.
                                   enum:
-                                  - 'True'
-                                  - 'False'
+                                  - "True"
+                                  - "False"
                                   - Unknown
                                   type: string
                                 type:
@@ -2179,8 +2179,8 @@ spec:
                                 status:
                                   description: status of the condition, one of True, False, Unknown.
                                   enum:
-                                  - 'True'
-                                  - 'False'
+                                  - "True"
+                                  - "False"
                                   - Unknown
                                   type: string
                                 type:
@@ -2224,7 +2224,7 @@ spec:
                               type: string
                             type: array
                           conditions:
-                            description: 'Started, Succeeded; extensions: Skipped, InReach.'
+                            description: "Started, Succeeded; extensions: Skipped, InReach."
                             items:
                               description: Condition contains details for one aspect of the current state of this API Resource.
                               properties:
@@ -2250,8 +2250,8 @@ spec:
                                 status:
                                   description: status of the condition, one of True, False, Unknown.
                                   enum:
-                                  - 'True'
-                                  - 'False'
+                                  - "True"
+                                  - "False"
                                   - Unknown
                                   type: string
                                 type:
@@ -2271,7 +2271,7 @@ spec:
                             - type
                             x-kubernetes-list-type: map
                           previous:
-                            description: 'Extension: state of the cluster before the run updated it. Unset if the run has not updated it.'
+                            description: "Extension: state of the cluster before the run updated it. Unset if the run has not updated it."
                             properties:
                               applyStrategy:
                                 description: The previous apply strategy, if it differs from the run's.
@@ -2388,8 +2388,8 @@ spec:
                           status:
                             description: status of the condition, one of True, False, Unknown.
                             enum:
-                            - 'True'
-                            - 'False'
+                            - "True"
+                            - "False"
                             - Unknown
                             type: string
                           type:
@@ -2473,7 +2473,7 @@ spec:
                           maxItems: 1
                           type: array
                         failureThreshold:
-                          description: 'Extension: how many clusters of the stage may fail.'
+                          description: "Extension: how many clusters of the stage may fail."
                           properties:
                             count:
                               description: Kinds of failure to count. Defaults to all kinds.
@@ -2610,8 +2610,8 @@ spec:
                                 status:
                                   description: status of the condition, one of True, False, Unknown.
                                   enum:
-                                  - 'True'
-                                  - 'False'
+                                  - "True"
+                                  - "False"
                                   - Unknown
                                   type: string
                                 type:
@@ -2676,8 +2676,8 @@ spec:
                                 status:
                                   description: status of the condition, one of True, False, Unknown.
                                   enum:
-                                  - 'True'
-                                  - 'False'
+                                  - "True"
+                                  - "False"
                                   - Unknown
                                   type: string
                                 type:
@@ -2721,7 +2721,7 @@ spec:
                               type: string
                             type: array
                           conditions:
-                            description: 'Started, Succeeded; extensions: Skipped, InReach.'
+                            description: "Started, Succeeded; extensions: Skipped, InReach."
                             items:
                               description: Condition contains details for one aspect of the current state of this API Resource.
                               properties:
@@ -2747,8 +2747,8 @@ spec:
                                 status:
                                   description: status of the condition, one of True, False, Unknown.
                                   enum:
-                                  - 'True'
-                                  - 'False'
+                                  - "True"
+                                  - "False"
                                   - Unknown
                                   type: string
                                 type:
@@ -2768,7 +2768,7 @@ spec:
                             - type
                             x-kubernetes-list-type: map
                           previous:
-                            description: 'Extension: state of the cluster before the run updated it. Unset if the run has not updated it.'
+                            description: "Extension: state of the cluster before the run updated it. Unset if the run has not updated it."
                             properties:
                               applyStrategy:
                                 description: The previous apply strategy, if it differs from the run's.
@@ -2885,8 +2885,8 @@ spec:
                           status:
                             description: status of the condition, one of True, False, Unknown.
                             enum:
-                            - 'True'
-                            - 'False'
+                            - "True"
+                            - "False"
                             - Unknown
                             type: string
                           type:

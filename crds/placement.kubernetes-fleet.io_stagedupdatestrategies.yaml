@@ -90,7 +90,7 @@ spec:
                       maxItems: 1
                       type: array
                     failureThreshold:
-                      description: 'Extension: how many clusters of the stage may fail.'
+                      description: "Extension: how many clusters of the stage may fail."
                       properties:
                         count:
                           description: Kinds of failure to count. Defaults to all kinds.
@@ -273,7 +273,7 @@ spec:
                       maxItems: 1
                       type: array
                     failureThreshold:
-                      description: 'Extension: how many clusters of the stage may fail.'
+                      description: "Extension: how many clusters of the stage may fail."
                       properties:
                         count:
                           description: Kinds of failure to count. Defaults to all kinds.

@@ -96,7 +96,7 @@ spec:
                 type: object
                 x-kubernetes-validations:
                 - message: when reportBackStrategy.type is Mirror, a destination must be specified
-                  rule: '!(self.type == ''Mirror'' && !has(self.destination))'
+                  rule: "!(self.type == 'Mirror' && !has(self.destination))"
               workload:
                 description: The objects to apply.
                 properties:
@@ -139,8 +139,8 @@ spec:
                     status:
                       description: status of the condition, one of True, False, Unknown.
                       enum:
-                      - 'True'
-                      - 'False'
+                      - "True"
+                      - "False"
                       - Unknown
                       type: string
                     type:
@@ -203,8 +203,8 @@ spec:
                           status:
                             description: status of the condition, one of True, False, Unknown.
                             enum:
-                            - 'True'
-                            - 'False'
+                            - "True"
+                            - "False"
                             - Unknown
                             type: string
                           type:
@@ -418,7 +418,7 @@ spec:
                 type: object
                 x-kubernetes-validations:
                 - message: when reportBackStrategy.type is Mirror, a destination must be specified
-                  rule: '!(self.type == ''Mirror'' && !has(self.destination))'
+                  rule: "!(self.type == 'Mirror' && !has(self.destination))"
               workload:
                 description: The objects to apply.
                 properties:
@@ -461,8 +461,8 @@ spec:
                     status:
                       description: status of the condition, one of True, False, Unknown.
                       enum:
-                      - 'True'
-                      - 'False'
+                      - "True"
+                      - "False"
                       - Unknown
                       type: string
                     type:
@@ -525,8 +525,8 @@ spec:
                           status:
                             description: status of the condition, one of True, False, Unknown.
                             enum:
-                            - 'True'
-                            - 'False'
+                            - "True"
+                            - "False"
                             - Unknown
                             type: string
                           type:

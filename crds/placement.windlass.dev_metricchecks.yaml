@@ -86,7 +86,7 @@ spec:
             description: Observed state. Only the hub writes the measurements.
             properties:
               checkDigest:
-                default: ''
+                default: ""
                 description: |-
                   Digest of the check's definition. If the definition changes, the counts restart. It ends with `-early` while
                   the stage has unfinished clusters. When they have finished, the count of passes restarts.
@@ -144,7 +144,7 @@ spec:
                       format: date-time
                       type: string
                     value:
-                      description: 'The worst value of all series and clusters: a number, `+Inf` or `-Inf`.'
+                      description: "The worst value of all series and clusters: a number, `+Inf` or `-Inf`."
                       type: string
                   required:
                   - outcome
@@ -153,7 +153,7 @@ spec:
                 maxItems: 60
                 type: array
               message:
-                default: ''
+                default: ""
                 description: The state in words. It never contains text from the server's answer.
                 type: string
               nextMeasurementTime:

@@ -128,9 +128,9 @@ spec:
                 type: object
                 x-kubernetes-validations:
                 - message: settleTime must be at most 24h
-                  rule: '!has(self.settleTime) || duration(self.settleTime) <= duration(''24h'')'
+                  rule: "!has(self.settleTime) || duration(self.settleTime) <= duration('24h')"
                 - message: maxFailures must not be negative
-                  rule: '!has(self.failureThreshold) || type(self.failureThreshold.maxFailures) != int || self.failureThreshold.maxFailures >= 0'
+                  rule: "!has(self.failureThreshold) || type(self.failureThreshold.maxFailures) != int || self.failureThreshold.maxFailures >= 0"
               checks:
                 description: |-
                   Prometheus queries that must pass before an update run changes further clusters. They hold a rolling update,
@@ -141,7 +141,7 @@ spec:
                     stage is available until the next stage changes its first cluster.
                   properties:
                     dryRun:
-                      description: 'Measures without effect: the check neither holds nor fails a run. Use it to try a query.'
+                      description: "Measures without effect: the check neither holds nor fails a run. Use it to try a query."
                       type: boolean
                     initialDelay:
                       description: |-
@@ -299,11 +299,11 @@ spec:
                   - message: set min, max or both
                     rule: has(self.min) || has(self.max)
                   - message: min must not be above max
-                    rule: '!has(self.min) || !has(self.max) || double(self.min) <= double(self.max)'
+                    rule: "!has(self.min) || !has(self.max) || double(self.min) <= double(self.max)"
                   - message: initialDelay must be at most 168h
-                    rule: '!has(self.initialDelay) || duration(self.initialDelay) <= duration(''168h'')'
+                    rule: "!has(self.initialDelay) || duration(self.initialDelay) <= duration('168h')"
                   - message: interval must be from 1s to 24h
-                    rule: '!has(self.interval) || duration(self.interval) >= duration(''1s'') && duration(self.interval) <= duration(''24h'')'
+                    rule: "!has(self.interval) || duration(self.interval) >= duration('1s') && duration(self.interval) <= duration('24h')"
                 maxItems: 20
                 type: array
                 x-kubernetes-list-map-keys:
@@ -519,7 +519,7 @@ spec:
                       type: object
                       x-kubernetes-validations:
                       - message: min must not be more than max
-                        rule: '!has(self.min) || !has(self.max) || self.min <= self.max'
+                        rule: "!has(self.min) || !has(self.max) || self.min <= self.max"
                     maxItems: 100
                     type: array
                 type: object
@@ -630,9 +630,9 @@ spec:
                   type: object
                   x-kubernetes-validations:
                   - message: set either from and duration (and days), or start and end
-                    rule: 'has(self.start) || has(self.end) ? !has(self.from) && !has(self.duration) && !has(self.days) : has(self.from) && has(self.duration)'
+                    rule: "has(self.start) || has(self.end) ? !has(self.from) && !has(self.duration) && !has(self.days) : has(self.from) && has(self.duration)"
                   - message: duration must be from 1s to 168h
-                    rule: '!has(self.duration) || duration(self.duration) >= duration(''1s'') && duration(self.duration) <= duration(''168h'')'
+                    rule: "!has(self.duration) || duration(self.duration) >= duration('1s') && duration(self.duration) <= duration('168h')"
                 maxItems: 64
                 type: array
             type: object
@@ -667,8 +667,8 @@ spec:
                     status:
                       description: status of the condition, one of True, False, Unknown.
                       enum:
-                      - 'True'
-                      - 'False'
+                      - "True"
+                      - "False"
                       - Unknown
                       type: string
                     type:

@@ -141,7 +141,7 @@ spec:
                   - value
                   - version
                   type: object
-                description: 'For the hub: the last recorded value of each decision that can change, such as a pause.'
+                description: "For the hub: the last recorded value of each decision that can change, such as a pause."
                 type: object
               unusedSince:
                 description: Since when the placement has not existed. The hub deletes the log 30 days later.

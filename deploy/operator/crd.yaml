@@ -69,7 +69,7 @@ spec:
                 description: The container image to run.
                 properties:
                   digest:
-                    description: 'Image digest: `sha256:` and 64 hexadecimal digits. A push can''t change the image that a digest refers to.'
+                    description: "Image digest: `sha256:` and 64 hexadecimal digits. A push can't change the image that a digest refers to."
                     maxLength: 71
                     pattern: ^sha256:[0-9a-f]{64}$
                     type: string
@@ -129,10 +129,10 @@ spec:
                     maxProperties: 32
                     type: object
                     x-kubernetes-validations:
-                    - message: 'podMetadata.annotations: a key must be a qualified name: at most 63 letters, digits, ''-'', ''_'' and ''.'', with an optional DNS prefix and ''/'''
+                    - message: "podMetadata.annotations: a key must be a qualified name: at most 63 letters, digits, '-', '_' and '.', with an optional DNS prefix and '/'"
                       rule: self.all(k, size(k) < 318 && k.lowerAscii().matches('^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$') && k.lowerAscii().indexOf('/') <= 253)
-                    - message: 'podMetadata.annotations: workloads.windlass.dev/* are set by the operator'
-                      rule: '!self.exists(k, k.startsWith(''workloads.windlass.dev/''))'
+                    - message: "podMetadata.annotations: workloads.windlass.dev/* are set by the operator"
+                      rule: "!self.exists(k, k.startsWith('workloads.windlass.dev/'))"
                   labels:
                     additionalProperties:
                       maxLength: 1024
@@ -141,12 +141,12 @@ spec:
                     maxProperties: 32
                     type: object
                     x-kubernetes-validations:
-                    - message: 'podMetadata.labels: a key must be a qualified name: at most 63 letters, digits, ''-'', ''_'' and ''.'', with an optional DNS prefix and ''/'''
+                    - message: "podMetadata.labels: a key must be a qualified name: at most 63 letters, digits, '-', '_' and '.', with an optional DNS prefix and '/'"
                       rule: self.all(k, size(k) < 318 && k.matches('^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$') && k.indexOf('/') <= 253)
-                    - message: 'podMetadata.labels: a value must be at most 63 letters, digits, ''-'', ''_'' and ''.'''
+                    - message: "podMetadata.labels: a value must be at most 63 letters, digits, '-', '_' and '.'"
                       rule: self.all(k, size(self[k]) < 64 && self[k].matches('^([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?$'))
-                    - message: 'podMetadata.labels: app.kubernetes.io/name, instance, component and managed-by, pod-template-hash and workloads.windlass.dev/* are set by the operator'
-                      rule: '!(''app.kubernetes.io/name'' in self || ''app.kubernetes.io/instance'' in self || ''app.kubernetes.io/component'' in self || ''app.kubernetes.io/managed-by'' in self || ''pod-template-hash'' in self) && !self.exists(k, k.startsWith(''workloads.windlass.dev/''))'
+                    - message: "podMetadata.labels: app.kubernetes.io/name, instance, component and managed-by, pod-template-hash and workloads.windlass.dev/* are set by the operator"
+                      rule: "!('app.kubernetes.io/name' in self || 'app.kubernetes.io/instance' in self || 'app.kubernetes.io/component' in self || 'app.kubernetes.io/managed-by' in self || 'pod-template-hash' in self) && !self.exists(k, k.startsWith('workloads.windlass.dev/'))"
                 type: object
               provider:
                 description: The model provider and its credentials.
@@ -203,7 +203,7 @@ spec:
                           type: string
                           x-kubernetes-validations:
                           - message: env must not begin with RUNTIME_, which is reserved for the operator
-                            rule: '!self.startsWith(''RUNTIME_'')'
+                            rule: "!self.startsWith('RUNTIME_')"
                         key:
                           description: |-
                             Key in the Secret. The operator does not read the Secret's data, so a missing key shows up only when a pod
@@ -273,8 +273,8 @@ spec:
                     type: object
                 type: object
                 x-kubernetes-validations:
-                - message: 'resources: a request must not be more than its limit'
-                  rule: '!has(self.requests) || !has(self.limits) || [''cpu'', ''memory'', ''ephemeral-storage''].all(k, !(k in self.requests) || !(k in self.limits) || quantity(string(self.requests[k])).compareTo(quantity(string(self.limits[k]))) <= 0)'
+                - message: "resources: a request must not be more than its limit"
+                  rule: "!has(self.requests) || !has(self.limits) || ['cpu', 'memory', 'ephemeral-storage'].all(k, !(k in self.requests) || !(k in self.limits) || quantity(string(self.requests[k])).compareTo(quantity(string(self.limits[k]))) <= 0)"
               scheduling:
                 description: Which nodes the pods may run on.
                 properties:
@@ -921,7 +921,7 @@ spec:
                     maxProperties: 32
                     type: object
                     x-kubernetes-validations:
-                    - message: 'nodeSelector must hold labels: keys that are qualified names, values of at most 63 letters, digits, ''-'', ''_'' and ''.'''
+                    - message: "nodeSelector must hold labels: keys that are qualified names, values of at most 63 letters, digits, '-', '_' and '.'"
                       rule: self.all(k, size(k) < 318 && k.matches('^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$') && k.indexOf('/') <= 253 && size(self[k]) < 64 && self[k].matches('^([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?$'))
                   tolerations:
                     description: Taints that the pods tolerate.
@@ -940,7 +940,7 @@ spec:
                           maxLength: 317
                           type: string
                           x-kubernetes-validations:
-                          - message: 'toleration key must be a qualified name: at most 63 letters, digits, ''-'', ''_'' and ''.'', with an optional DNS prefix and ''/'''
+                          - message: "toleration key must be a qualified name: at most 63 letters, digits, '-', '_' and '.', with an optional DNS prefix and '/'"
                             rule: self == '' || self.matches('^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$') && self.indexOf('/') <= 253
                         operator:
                           description: How a toleration matches a taint.
@@ -959,10 +959,10 @@ spec:
                           type: string
                       type: object
                       x-kubernetes-validations:
-                      - message: 'toleration: value must be empty when operator is Exists; other operators require a key'
-                        rule: 'has(self.operator) && self.operator == ''Exists'' ? !has(self.value) || self.value == '''' : has(self.key) && self.key != '''''
-                      - message: 'toleration: tolerationSeconds needs the effect NoExecute'
-                        rule: '!has(self.tolerationSeconds) || has(self.effect) && self.effect == ''NoExecute'''
+                      - message: "toleration: value must be empty when operator is Exists; other operators require a key"
+                        rule: "has(self.operator) && self.operator == 'Exists' ? !has(self.value) || self.value == '' : has(self.key) && self.key != ''"
+                      - message: "toleration: tolerationSeconds needs the effect NoExecute"
+                        rule: "!has(self.tolerationSeconds) || has(self.effect) && self.effect == 'NoExecute'"
                     maxItems: 32
                     type: array
                 type: object
@@ -1049,8 +1049,8 @@ spec:
                     status:
                       description: status of the condition, one of True, False, Unknown.
                       enum:
-                      - 'True'
-                      - 'False'
+                      - "True"
+                      - "False"
                       - Unknown
                       type: string
                     type:
@@ -1073,7 +1073,7 @@ spec:
                 description: Image that the Deployment specifies. Unset if there is no Deployment.
                 type: string
               desiredReplicas:
-                description: 'Desired number of pods: spec.replicas, or 1 if that is unset.'
+                description: "Desired number of pods: spec.replicas, or 1 if that is unset."
                 format: int32
                 type: integer
               endpoint:
@@ -1092,7 +1092,7 @@ spec:
         - spec
         type: object
         x-kubernetes-validations:
-        - message: 'metadata.name must be the name of a Service: at most 63 lower-case letters, digits and ''-'', starting with a letter'
+        - message: "metadata.name must be the name of a Service: at most 63 lower-case letters, digits and '-', starting with a letter"
           rule: size(self.metadata.name) < 64 && self.metadata.name.matches('^[a-z]([-a-z0-9]*[a-z0-9])?$')
     served: true
     storage: true

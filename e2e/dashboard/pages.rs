@@ -181,7 +181,7 @@ pub(super) fn version_diff_redacts_secret_values(bed: &mut Bed) {
     browser.click("Compare");
     browser.shows("main", "from version 0 to 4");
     browser.shows("main", "- greeting: hello + greeting: hi");
-    browser.shows("main", "+ password: '*** (after)'");
+    browser.shows("main", "+ password: \"*** (after)\"");
     has_no_secret(bed);
     bed.inspect("diff");
 }
@@ -203,7 +203,7 @@ pub(super) fn object_page_shows_a_live_diff_against_the_cluster(bed: &mut Bed) {
     edit("hunter-3");
     browser.shows(
         "#difference",
-        "- password: '*** (before)' + password: '*** (after)'",
+        "- password: \"*** (before)\" + password: \"*** (after)\"",
     );
     has_no_secret(bed);
     bed.inspect("object");

@@ -43,7 +43,7 @@ pub(super) fn report_diff_follows_the_cluster_and_writes_nothing(fleet: &Fleet) 
         fleet,
         "windlass diff report",
         1,
-        &["+kind: ConfigMap", "- k: '*** (before)'"],
+        &["+kind: ConfigMap", "- k: \"*** (before)\""],
     );
     let plan = "windlass plan report --set 'spec.strategy.applyStrategy={type: ServerSideApply, whenToTakeOver: Always}'";
     let plan = prints(

@@ -26,7 +26,7 @@ const APPS: [(&str, &str, [&str; 3]); 10] = [
     ("back", "return", ["3", "2 3", "3"]),
     ("stay", "stay", ["3", "2 3", "2"]),
     ("both", "both", ["3", "2 3", "2 3"]),
-    ("off", "off", ["3", "3", "3"]),
+    ("never", "never", ["3", "3", "3"]),
     ("staged", "return", ["3", "2 3", "3"]),
     ("tenant", "return", ["3", "2 3", "3"]),
     ("budget", "return", ["3", "2 3", "2 3"]),
@@ -70,7 +70,7 @@ fn set_up() -> Fleet {
         );
     }
     let times = format!("after: {}s, returnAfter: 2s", AFTER.as_secs());
-    let mut all = vec![class("off", "")];
+    let mut all = vec![class("never", "")];
     for (name, more) in [
         ("return", ""),
         ("stay", "onReturn: Stay"),
@@ -238,7 +238,7 @@ fn apps_move_when_a_member_stops(fleet: &mut Fleet) {
         REPLACEMENT
     );
     assert!(wait_for(fleet, "data", "HasVolumes").contains("allowVolumes"));
-    assert_eq!(fleet.condition("crp off", "Failover", "reason"), "");
+    assert_eq!(fleet.condition("crp never", "Failover", "reason"), "");
     wait_for_replicas(fleet, &MEMBERS[..2], "3");
     let states = fleet.get("hub", "crb", "{.items[*].spec.state}");
     assert!(!states.contains("Unscheduled"), "{states}");

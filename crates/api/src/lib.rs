@@ -21,7 +21,7 @@
 //!   `crates/frontend/src/decisions.rs`; their effect: the tables in `crates/plan/src/planner/decisions.rs` and
 //!   `paused.rs`.
 //! - **Whether a cluster is healthy; which version a replacement gets; when the next cluster is tried:** `health.rs`;
-//!   `crates/plan/src/planner/moves/working.rs`; `attempts.rs` in that folder.
+//!   `crates/plan/src/planner/moves`; `attempts.rs` in that folder.
 //! - **A delay that doubles with each retry:** `backoff.rs`.
 //! - **Counts, lists of names and long texts in messages:** `text.rs`. A message loses its middle, so put the object
 //!   first, and the cause and the advice last.

@@ -15,7 +15,7 @@ const CONCEPTS: [Concept; 8] = [
     Concept {
         helper: "windlass_objects::pointer",
         signs: &[r#""~0""#, r#""~1""#],
-        allowed: &["render/src/pointer.rs"],
+        allowed: &["objects/src/pointer.rs"],
     },
     Concept {
         helper: "windlass_scheduler::selector",
@@ -43,7 +43,7 @@ const CONCEPTS: [Concept; 8] = [
     Concept {
         helper: "is_schema_mismatch",
         signs: &["typed patch object"],
-        allowed: &["cluster/src/error.rs", "sim/src/managed.rs"],
+        allowed: &["cluster/src/error.rs", "simulator/src/managed.rs"],
     },
     Concept {
         helper: "ConflictRetry",
@@ -76,7 +76,7 @@ const CONCEPTS: [Concept; 8] = [
         helper: "windlass_status::duration",
         signs: &[r#""ms""#],
         // CEL's durations have a sign and more units, and fail where ours saturate.
-        allowed: &["status/src/duration.rs", "health/src/time.rs"],
+        allowed: &["status/src/duration.rs", "health-rules/src/conversions.rs"],
     },
 ];
 

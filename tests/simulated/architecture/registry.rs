@@ -11,9 +11,9 @@ use super::{modules, product_sources, root};
 const FOREIGN: &[&str] = &[
     "member/src/properties/workload.rs",
     "operator/src/evaluate/deployment.rs",
-    "render/src/availability",
-    "render/src/cause",
-    "sim/src/",
+    "objects/src/availability",
+    "objects/src/cause",
+    "simulator/src/",
     "status/src/health.rs",
     "status/src/kstatus",
     "views/src/object.rs",

@@ -151,7 +151,7 @@ fn invalid_object_error_names_the_template() {
     for (text, expected) in [
         ("[1]", "c/t.yaml: this is not an object"),
         ("just words", "c/t.yaml: this is not an object"),
-        ("a: [", "c/t.yaml: not YAML: "),
+        ("a: [", "c/t.yaml: unclosed bracket"),
         (
             "&a [*a]",
             "c/t.yaml: maps and lists are nested more than 128",
@@ -166,7 +166,7 @@ fn invalid_object_error_names_the_template() {
                 "1,".repeat(100_000)
             )
             .repeat(20),
-            "c/t.yaml: the rendered chart has more than 2000000 keys and values",
+            "c/t.yaml: there are more than 2000000 keys and values",
         ),
         (
             "kind: Pod",

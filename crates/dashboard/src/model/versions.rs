@@ -134,17 +134,17 @@ mod tests {
             (
                 Some(secret("hunter2")),
                 None,
-                Some(("removed", "-  key: '***'\n")),
+                Some(("removed", "-  key: \"***\"\n")),
             ),
             (
                 Some(secret("hunter2")),
                 Some(secret("hunter3")),
-                Some(("changed", "+  key: '*** (after)'\n")),
+                Some(("changed", "+  key: \"*** (after)\"\n")),
             ),
             (
                 Some(list("hunter2")),
                 Some(list("hunter3")),
-                Some(("changed", "+- '*** (after)'\n")),
+                Some(("changed", "+- \"*** (after)\"\n")),
             ),
         ] {
             let [before, after] = [before, after]

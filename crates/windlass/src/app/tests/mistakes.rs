@@ -172,7 +172,7 @@ items:
     let error = check(text).unwrap_err();
     let expected = [
         "a.yaml:6: Pod a: spec.hostname must",
-        "a.yaml:10: Pod a: spec.containers[0].args[1] must",
+        "a.yaml:12: Pod a: spec.containers[0].args[1] must",
         "a.yaml:19, item 1: secret b: the kind must",
         "a.yaml:20, item 2: a Secret has no name",
         "a.yaml:26: ConfigMap c: data.a must",

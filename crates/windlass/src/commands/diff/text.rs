@@ -148,10 +148,10 @@ diff -u -N live/one/v1.ConfigMap.web.a hub/one/v1.ConfigMap.web.a
         let hub = json!({"added": "hidden3", "changed": "hidden4", "same": "hidden2"});
         let text = diff("Secret", Some(member), Some(hub.clone()));
         for expected in [
-            "+  added: '***'",
-            "-  changed: '*** (before)'",
-            "+  changed: '*** (after)'",
-            "   same: '***'",
+            "+  added: \"***\"",
+            "-  changed: \"*** (before)\"",
+            "+  changed: \"*** (after)\"",
+            "   same: \"***\"",
         ] {
             assert!(
                 text.lines().any(|line| line == expected),
