@@ -152,10 +152,7 @@ fn invalid_object_error_names_the_template() {
         ("[1]", "c/t.yaml: this is not an object"),
         ("just words", "c/t.yaml: this is not an object"),
         ("a: [", "c/t.yaml: unclosed bracket"),
-        (
-            "&a [*a]",
-            "c/t.yaml: maps and lists are nested more than 128",
-        ),
+        ("&a [*a]", "c/t.yaml: this alias is inside its own anchor"),
         (
             &format!("a: &a [{}]\nb: [{}]", "1,".repeat(2000), "*a,".repeat(1000)),
             "c/t.yaml: too large after its aliases are expanded: they may add 96 MiB",
