@@ -106,9 +106,9 @@ struct Bed {
 impl Bed {
     fn up() -> Self {
         // Nothing can be downloaded in the new network.
-        let argo_cd = download("argo-cd", &[]);
+        let argo_cd = download("lib/argo-cd", &[]);
         let [flux_programs, kustomize] =
-            ["flux", "kustomize"].map(|it| download("conda-package", &[it]));
+            ["flux", "kustomize"].map(|it| download("lib/conda-package", &[it]));
         programs::run(root().join("hack/fleet"), &["build"], "").unwrap();
         download("fleet", &["tools"]);
         let network = NetworkGuard::only_loopback();
@@ -126,9 +126,9 @@ impl Bed {
     }
 }
 
-/// Runs a script in `hack/lib`, and returns the path that it prints.
+/// Runs a script in `hack`, and returns the path that it prints.
 fn download(script: &str, args: &[&str]) -> String {
-    let printed = programs::run(root().join("hack/lib").join(script), args, "").unwrap();
+    let printed = programs::run(root().join("hack").join(script), args, "").unwrap();
     printed.trim().to_owned()
 }
 

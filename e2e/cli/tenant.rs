@@ -126,7 +126,7 @@ fn differences_come_from_a_current_status(fleet: &mut Fleet) {
         r#"patch cm c -n tenant --type merge -p {"data":{"k":"2"}}"#,
     );
     as_tenant(fleet, "diff tenant/app", 2, "the comparison is incomplete");
-    as_tenant(fleet, OWN_CREDENTIALS, 1, "+  k: '2'");
+    as_tenant(fleet, OWN_CREDENTIALS, 1, "+  k: \"2\"");
     as_tenant(fleet, "plan tenant/app", 0, "Version 1 is new");
     as_tenant(fleet, "wait tenant/app --timeout 3", 3, "is not ready");
 

@@ -258,10 +258,7 @@ pub(super) fn preview_page_shows_the_plan_for_an_edited_manifest(bed: &mut Bed) 
         (placement("shop", ""), "Secret shop/login"),
         (placement("cache", ""), "placementType is immutable"),
         ("[".repeat(1001), "more than 128 levels"),
-        (
-            "kind: [".to_owned(),
-            "did not find expected node content at line 2",
-        ),
+        ("kind: [".to_owned(), "line 1: unclosed bracket"),
     ] {
         browser.fill("textarea", &manifest);
         browser.click_on("#preview");

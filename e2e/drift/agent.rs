@@ -96,6 +96,6 @@ pub(super) fn every_apply_strategy_is_passed_to_the_agent(fleet: &Fleet) {
         fleet,
         &direct,
         1,
-        &["--- live/agent/v1.ConfigMap.pull.c", "+ k: '1'"],
+        &["--- live/agent/v1.ConfigMap.pull.c", "+ k: \"1\""],
     );
 }

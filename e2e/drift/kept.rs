@@ -22,7 +22,7 @@ pub(super) fn drift_stays_until_it_is_undone_or_replaced(fleet: &Fleet) {
     app.expect(&AVAILABLE);
     app.edit("c", &json!({"k": "edited"}));
     drifted("1 edited");
-    prints(fleet, "windlass diff kept", 1, &["- k: edited + k: '1'"]);
+    prints(fleet, "windlass diff kept", 1, &["- k: edited + k: \"1\""]);
     prints(
         fleet,
         "windlass status kept",
