@@ -5,7 +5,7 @@
 //! | addition | result |
 //! |---|---|
 //! | an ignored manager or a subresource owns a part of it | stays |
-//! | the manifest has its key without a value, as in `emptyDir:` | stays, unless the cluster rejects the manifest because of it |
+//! | the server has made it of a key without a value, as in `emptyDir:` | stays, unless the cluster rejects the manifest because of it |
 //! | an earlier manifest had it | obsolete, even if authors own it, too |
 //! | an item that an author has put in the place of one of the manifest's items | obsolete |
 //! | the `aggregationRule` of a ClusterRole whose manifest has rules | obsolete, because it would overwrite them |
@@ -164,10 +164,9 @@ impl<'a> AddedFields<'a> {
                 continue;
             }
             self.exist = true;
-            // The server makes something of a key without a value, and the hub owns that because it sends the key.
             let name = element.strip_prefix("f:");
-            let is_sent_empty =
-                name.and_then(|it| manifest.get(it)).is_some() && *owners.hub == json!({});
+            let is_sent_empty = name.is_some_and(|it| manifest.get(it).is_some())
+                && self.is_made_of_null(value, owners);
             if has_entries && value.is_object() {
                 self.collect_fields(&path, &Value::Null, value, owners);
             } else if !owners.protected.is_null() {
@@ -183,6 +182,12 @@ impl<'a> AddedFields<'a> {
                 }
             }
         }
+    }
+
+    /// Whether the server has made a value of a key that is sent without one. The hub then owns only the key. After a
+    /// change of the manifest, a value that isn't empty may be that of the earlier one.
+    fn is_made_of_null(&self, value: &Value, owners: FieldOwnerSets<'_>) -> bool {
+        *owners.hub == json!({}) && (!self.is_outdated || *value == json!({}) || value == "")
     }
 
     /// Whether an earlier manifest had a part. The hub also sends the values of ignored fields, so its ownership alone
