@@ -1,5 +1,6 @@
 //! The `windlass` binary: the hub, the operator and the CLI.
 
+#[cfg(target_os = "linux")]
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
