@@ -36,7 +36,10 @@ pub(crate) fn escape(source: &str) -> Cow<'_, str> {
 }
 
 /// A name as the expression has it.
-pub(crate) fn unescaped(name: &str) -> String {
-    let hidden = HIDDEN.into_iter().find(|it| it.to_uppercase() == name);
-    hidden.unwrap_or(name).to_owned()
+pub(crate) fn unescaped(name: &str) -> &str {
+    let is_escaped = !name.contains(char::is_lowercase);
+    let hidden = HIDDEN
+        .into_iter()
+        .find(|it| is_escaped && it.eq_ignore_ascii_case(name));
+    hidden.unwrap_or(name)
 }

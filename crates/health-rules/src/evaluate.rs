@@ -63,7 +63,7 @@ impl<'a> Evaluation<'a> {
     pub(crate) fn is_true(&mut self, program: &Program) -> Result<bool, EvalError> {
         for name in &program.names {
             if self.context.get_variable(name).is_none()
-                && let Some(field) = self.top_level_field(&unescaped(name))
+                && let Some(field) = self.top_level_field(unescaped(name))
             {
                 self.context.add_variable_as_val(name, field);
             }

@@ -9,7 +9,7 @@ use std::mem::take;
 use cel::IdedExpr;
 use cel::common::ast::operators::{
     ADD, CONDITIONAL, IN, INDEX, LOGICAL_AND, LOGICAL_NOT, LOGICAL_OR, NEGATE, OPT_INDEX,
-    OPT_SELECT,
+    OPT_SELECT, find_operator,
 };
 use cel::common::ast::{CallExpr, EntryExpr, Expr, LiteralValue};
 use cel::common::types::{CelInt, CelString};
@@ -353,14 +353,13 @@ fn usages(operator: &str) -> [Usage; 3] {
 
 /// Why a node fails if its parts succeed, and no field is missing.
 fn failure_of(node: &Expr) -> EvalError {
-    const SIGNS: [&str; 9] = ["<=", ">=", "<", ">", "+", "-", "*", "/", "%"];
+    const SIGNS: [&str; 10] = ["<=", ">=", "<", ">", "+", "-", "*", "/", "%", "in"];
     EvalError::Arguments(match node {
         Expr::Map(_) => return EvalError::Key,
         Expr::Comprehension(_) => "a macro",
-        Expr::Call(call) if call.func_name == IN => "in",
         Expr::Call(call) => SIGNS
             .into_iter()
-            .find(|it| call.func_name.contains(it))
+            .find(|it| find_operator(it) == Some(&call.func_name))
             .unwrap_or("an index"),
         _ => "a field access",
     })
@@ -391,7 +390,7 @@ fn is_time_zone(name: &str) -> bool {
 
 fn path_of(node: &IdedExpr) -> String {
     let (container, field) = match &node.expr {
-        Expr::Ident(name) => return unescaped(name),
+        Expr::Ident(name) => return unescaped(name).to_owned(),
         Expr::Select(select) => (&*select.operand, Some(select.field.as_str())),
         Expr::Call(call) => match (call.func_name.as_str(), &call.args[..]) {
             (INDEX | OPT_INDEX | OPT_SELECT, [container, key]) => (container, string_literal(key)),
