@@ -139,9 +139,10 @@ fn anonymous_bytes(process: &HubProcess) -> f64 {
 
 fn rest(when: &str, agent: &HubProcess, pause: Duration) {
     settle(agent);
-    let (requests, cpu) = (Requests::of(agent), agent.cpu_time());
+    let cpu_time = || windlass_tests::programs::cpu_time(agent.pid());
+    let (requests, cpu) = (Requests::of(agent), cpu_time());
     std::thread::sleep(pause);
-    let millicores = agent.cpu_time().saturating_sub(cpu).div_duration_f64(pause) * 1000.0;
+    let millicores = cpu_time().saturating_sub(cpu).div_duration_f64(pause) * 1000.0;
     let memory = sum(
         &agent.http("/metrics").unwrap(),
         "process_resident_memory_bytes",

@@ -91,7 +91,7 @@ fn tell(when: &str, operator: &HubProcess, begun: Instant) {
         "{when}: {:.1?}; memory {:.1} MiB, CPU {:.1} s, {} looks, requests {} of which writes {}",
         begun.elapsed(),
         metric(operator, "process_resident_memory_bytes") / 1024.0 / 1024.0,
-        operator.cpu_time().as_secs_f64(),
+        windlass_tests::programs::cpu_time(operator.pid()).as_secs_f64(),
         looks(operator),
         metric(operator, "windlass_api_requests_total"),
         sum(&operator.writes()),

@@ -32,12 +32,6 @@ fn http_get(port: u16, path: &str) -> std::io::Result<String> {
 }
 
 impl HubProcess {
-    /// The CPU time of the process's threads. The metric has only whole seconds.
-    #[must_use]
-    pub fn cpu_time(&self) -> std::time::Duration {
-        crate::programs::cpu_time(self.pid())
-    }
-
     /// Starts a command of `windlass` that serves metrics.
     pub(crate) fn start(mut command: Command, log: File) -> Self {
         let port = free_port();
