@@ -27,6 +27,7 @@ use std::path::{Path, PathBuf};
 
 use serde_json::Value;
 
+pub use self::scalar::{fill_empty_texts, stored_text};
 pub use self::stream::{documents, items};
 pub use self::syntax::SyntaxError;
 use self::yaml::{Budget, YamlDocument};

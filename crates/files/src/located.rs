@@ -9,6 +9,7 @@ use std::sync::Arc;
 use serde_json::Value;
 
 use super::outline::{FieldLines, FieldPath, FieldStep};
+use super::scalar::fill_empty_texts;
 use super::stream::take_items;
 use super::yaml::YamlDocument;
 
@@ -122,7 +123,7 @@ pub fn read(file: &Path) -> Result<Vec<LocatedManifest>, String> {
 }
 
 fn locate_objects(file: &Arc<Path>, document: YamlDocument) -> Vec<LocatedManifest> {
-    let objects = split_lists(vec![document.value], vec![document.lines]);
+    let objects = split_lists(document.value, document.lines);
     let is_list = objects.len() > 1;
     let located = objects
         .into_iter()
@@ -140,29 +141,25 @@ fn locate_objects(file: &Arc<Path>, document: YamlDocument) -> Vec<LocatedManife
     located.filter(|it| !it.value.is_null()).collect()
 }
 
-/// An API server stores a label or an annotation without a value as an empty text.
 fn fill_empty_labels(object: &mut Value) {
     for path in ["/metadata/labels", "/metadata/annotations"] {
-        let map = object.pointer_mut(path).and_then(Value::as_object_mut);
-        let values = map.into_iter().flat_map(|it| it.values_mut());
-        values
-            .filter(|it| it.is_null())
-            .for_each(|it| *it = "".into());
+        if let Some(Value::Object(texts)) = object.pointer_mut(path) {
+            fill_empty_texts(texts);
+        }
     }
 }
 
-/// Gives each value its outline, and replaces lists by their items.
-fn split_lists(values: Vec<Value>, outlines: Vec<FieldLines>) -> Vec<(Value, FieldLines)> {
-    let (mut all, mut outlines) = (Vec::new(), outlines.into_iter());
-    for mut value in values {
-        let outline = outlines.next().unwrap_or_default();
-        match take_items(&mut value) {
-            Some(items) => all.extend(split_lists(items, outline.into_items())),
-            None if is_list_without_items(&value) => {}
-            None => all.push((value, outline)),
-        }
-    }
-    all
+/// The objects in a value, each with its outline: the items of a list, or else the value itself.
+fn split_lists(mut value: Value, outline: FieldLines) -> Vec<(Value, FieldLines)> {
+    let Some(items) = take_items(&mut value) else {
+        return Vec::from_iter((!is_list_without_items(&value)).then_some((value, outline)));
+    };
+    // Items that come from a merge key have no outline.
+    let mut outlines = outline.into_items().into_iter();
+    items
+        .into_iter()
+        .flat_map(|item| split_lists(item, outlines.next().unwrap_or_default()))
+        .collect()
 }
 
 /// A template writes `items:` alone if it has no items.

@@ -3,7 +3,7 @@
 //! They follow YAML 1.1 with the numbers of Go: `0644` is 420, `yes` is true, and `1_000` is 1000. No Rust library
 //! has exactly these rules.
 
-use serde_json::{Number, Value};
+use serde_json::{Map, Number, Value};
 
 /// The value of a plain scalar; none if it is a text.
 ///
@@ -91,5 +91,18 @@ pub(crate) fn key_text(key: Value, is_written_as_integer: bool) -> Option<String
             Some((float as f32).to_string())
         }
         Value::Null | Value::Array(_) | Value::Object(_) => None,
+    }
+}
+
+/// What an API server stores for a value in a map of texts, such as labels. A key without a value gets an empty text.
+#[must_use]
+pub fn stored_text(value: &Value) -> Option<&str> {
+    value.as_str().or(value.is_null().then_some(""))
+}
+
+/// Gives the keys without a value their [`stored_text`].
+pub fn fill_empty_texts(texts: &mut Map<String, Value>) {
+    for text in texts.values_mut().filter(|it| it.is_null()) {
+        *text = stored_text(text).into();
     }
 }

@@ -10,7 +10,7 @@ use crate::yaml::{self, Budget, YamlDocument};
 pub(crate) fn parse(text: &str, mut budget: Budget) -> Result<Vec<YamlDocument>, SyntaxError> {
     let (mut all, mut line, mut rest) = (Vec::new(), 1, text);
     while let Some((object, after)) = split_json_object(rest) {
-        all.push(yaml::parse_json(object, line, &mut budget)?);
+        all.push(yaml::compose(object, line, &mut budget)?);
         (line, rest) = (line + count_line_breaks(object), after);
     }
     for part in split_at_separators(rest) {

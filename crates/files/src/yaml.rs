@@ -1,25 +1,23 @@
-//! Reads and writes one YAML document.
+//! Reads one YAML document. `print` writes one, and `budget` has the limits.
 //!
 //! The library parses the text. Its events become a value here, by the rules of kubectl and Helm: aliases are
 //! expanded, a merge key (`<<`) replaces what is before it, and the last of two equal keys counts.
+
+mod budget;
+mod print;
 
 use std::borrow::Cow;
 use std::collections::HashMap;
 
 use granit_parser::{Event, Marker, Parser, ScalarStyle, Span, StrInput, Tag};
-use serde::{Serialize, Serializer};
 use serde_json::{Map, Value};
 
+use self::budget::NodeSize;
+pub use self::budget::{Budget, LARGEST};
+pub use self::print::{write, write_typed};
 use crate::outline::{FieldLines, FieldStep};
 use crate::scalar;
 use crate::syntax::{self, DEEPEST, SyntaxError, too_deep};
-
-/// The maximum size of a file, and about what aliases may add to it, in bytes.
-pub const LARGEST: usize = 96 * 1024 * 1024;
-/// The maximum number of keys and values in a file or a rendered chart. In small maps, they take up to 850 MiB.
-const MOST_VALUES: usize = 2_000_000;
-/// Estimated size of a value in addition to its text. A small map needs more, a large one less.
-const EACH: usize = 64;
 
 /// Reads a text with one document.
 ///
@@ -35,86 +33,6 @@ pub fn read(text: &str) -> Result<Value, SyntaxError> {
 /// As for [`read`].
 pub fn read_within(text: &str, budget: &mut Budget) -> Result<Value, SyntaxError> {
     parse(text, 1, budget).map(|it| it.value)
-}
-
-/// A value as YAML that kubectl reads as the same value.
-///
-/// # Errors
-/// The serializer has failed.
-pub fn write(value: &Value) -> Result<String, serde_saphyr::ser::Error> {
-    write_typed(&ForKubectl(value))
-}
-
-/// As [`write`], for fields in their own order. No text of several lines may start with a tab.
-///
-/// # Errors
-/// The value can't be serialized.
-pub fn write_typed(value: &impl Serialize) -> Result<String, serde_saphyr::ser::Error> {
-    let options = serde_saphyr::ser_options! { folded_wrap_chars: usize::MAX };
-    serde_saphyr::to_string_with_options(value, options)
-}
-
-/// kubectl refuses a block scalar that starts with a tab, so such a text gets quotes.
-struct ForKubectl<'a>(&'a Value);
-
-impl Serialize for ForKubectl<'_> {
-    fn serialize<S: Serializer>(&self, to: S) -> Result<S::Ok, S::Error> {
-        match self.0 {
-            Value::Array(items) => to.collect_seq(items.iter().map(ForKubectl)),
-            Value::Object(fields) => {
-                to.collect_map(fields.iter().map(|(key, it)| (key, ForKubectl(it))))
-            }
-            Value::String(text) if text.trim_start_matches([' ', '\n']).starts_with('\t') => {
-                serde_saphyr::DoubleQuoted(text).serialize(to)
-            }
-            other => other.serialize(to),
-        }
-    }
-}
-
-/// What the documents of a file may take together.
-pub struct Budget {
-    values: usize,
-    /// The bytes of the copies that anchors and aliases need.
-    copied: usize,
-    most_copied: usize,
-}
-
-impl Budget {
-    pub(crate) const fn for_aliases(most_copied: usize) -> Self {
-        Self {
-            values: 0,
-            copied: 0,
-            most_copied,
-        }
-    }
-
-    fn add_values(&mut self, count: usize) -> Result<(), String> {
-        self.values += count;
-        match self.values > MOST_VALUES {
-            true => Err(format!(
-                "there are more than {MOST_VALUES} keys and values up to here; split the input, or leave out a part"
-            )),
-            false => Ok(()),
-        }
-    }
-
-    fn add_copy(&mut self, size: NodeSize) -> Result<(), String> {
-        self.copied += size.bytes + size.values * EACH;
-        match self.copied > self.most_copied {
-            true => Err(format!(
-                "too large after its aliases are expanded: they may add {} MiB; use fewer aliases",
-                self.most_copied >> 20
-            )),
-            false => self.add_values(size.values),
-        }
-    }
-}
-
-impl Default for Budget {
-    fn default() -> Self {
-        Self::for_aliases(LARGEST)
-    }
 }
 
 pub(crate) struct YamlDocument {
@@ -136,11 +54,11 @@ pub(crate) fn parse(
         true => Cow::from(text),
         false => Cow::from(format!("{text}\n")),
     };
-    parse_json(&text, first_line, budget)
+    compose(&text, first_line, budget)
 }
 
-/// As [`parse`], but all characters are allowed in a text.
-pub(crate) fn parse_json(
+/// As [`parse`], without the checks for YAML's line breaks, which are plain characters in JSON.
+pub(crate) fn compose(
     text: &str,
     first_line: usize,
     budget: &mut Budget,
@@ -165,22 +83,6 @@ struct YamlNode {
     value: Value,
     lines: FieldLines,
     size: NodeSize,
-}
-
-#[derive(Clone, Copy, Default)]
-struct NodeSize {
-    values: usize,
-    bytes: usize,
-    /// The levels of maps and lists in the node.
-    height: usize,
-}
-
-impl NodeSize {
-    fn include(&mut self, part: Self) {
-        self.values += part.values;
-        self.bytes += part.bytes;
-        self.height = self.height.max(part.height + 1);
-    }
 }
 
 /// Builds a value from the parser's events.
@@ -212,9 +114,13 @@ impl<'a> Composer<'a> {
         })
     }
 
+    fn line_of(&self, span: Span) -> usize {
+        self.first_line + span.start.line() - 1
+    }
+
     /// The start of the next value; none at the end of a map, a list or the text.
     fn next_part(&mut self) -> Result<Option<(Event<'a>, Span)>, SyntaxError> {
-        for event in self.events.by_ref() {
+        while let Some(event) = self.events.next() {
             match event
                 .map_err(|error| SyntaxError::of_parser(&error, self.text, self.first_line))?
             {
@@ -226,10 +132,7 @@ impl<'a> Composer<'a> {
                         .all(|c| c.is_ascii_alphanumeric() || "-_".contains(c))
                     {
                         let why = "an anchor's name can have only letters, digits, - and _; put a value that starts with & in quotes";
-                        return Err(SyntaxError::new(
-                            self.first_line + span.start.line() - 1,
-                            why,
-                        ));
+                        return Err(SyntaxError::new(self.line_of(span), why));
                     }
                 }
                 part => return Ok(Some(part)),
@@ -244,7 +147,7 @@ impl<'a> Composer<'a> {
         span: Span,
         depth: usize,
     ) -> Result<YamlNode, SyntaxError> {
-        let line = self.first_line + span.start.line() - 1;
+        let line = self.line_of(span);
         let refusal = |why: String| SyntaxError::new(line, why);
         self.budget.add_values(1).map_err(refusal)?;
         let mut node = YamlNode::default();

@@ -1,5 +1,6 @@
 use serde_json::json;
 
+use super::budget::MOST_VALUES;
 use super::*;
 
 #[test]
@@ -166,10 +167,8 @@ fn refusal_names_the_limit_that_was_exceeded() {
 
 #[test]
 fn documents_share_the_limit_of_keys_and_values() {
-    let mut budget = Budget {
-        values: MOST_VALUES - 4,
-        ..Budget::default()
-    };
+    let mut budget = Budget::default();
+    budget.add_values(MOST_VALUES - 4).unwrap();
     assert!(read_within("a: 1", &mut budget).is_ok());
     let why = read_within("a: 1", &mut budget).unwrap_err().why;
     assert!(why.contains("more than 2000000 keys and values"), "{why}");

@@ -10,6 +10,7 @@ use windlass_api::gitops::{is_tracking_mark, remove_tracking_marks_from};
 use windlass_api::labels;
 use windlass_api::registry::keys;
 use windlass_api::work::AppliedWork;
+use windlass_files::fill_empty_texts;
 use windlass_migrate::placed_object::OBSOLETE_ANNOTATION;
 use windlass_objects::manifest::{Manifest, ManifestId};
 use windlass_status::digest::Digest;
@@ -160,13 +161,6 @@ pub(crate) fn normalize_string_data(id: &ManifestId, mut object: Value) -> Value
         }));
     }
     object
-}
-
-/// The server stores a key without a value as an empty text.
-fn fill_empty_texts(texts: &mut Map<String, Value>) {
-    for text in texts.values_mut().filter(|it| it.is_null()) {
-        *text = json!("");
-    }
 }
 
 /// A map inside a map. It is created if it is missing or null.

@@ -13,14 +13,15 @@
 //! | a quantity | the same amount |
 //! | anything else | the same value |
 //!
-//! Only labels and annotations count of the metadata; there, a null is an empty text. The status never counts. The `stringData` of a Secret is
-//! compared with `data`. If the server writes a value in a form that no rule covers, this reports a difference, and
-//! an apply that changes nothing then settles it.
+//! Only labels and annotations count of the metadata; there, a null is an empty text. The status never counts. The
+//! `stringData` of a Secret is compared with `data`. If the server writes a value in a form that no rule covers, this
+//! reports a difference, and an apply that changes nothing then settles it.
 
 use k8s_openapi::ByteString;
 use kube::core::DynamicObject;
 use serde_json::{Map, Value};
 use windlass_api::quantity;
+use windlass_files::stored_text;
 use windlass_objects::manifest::Manifest;
 use windlass_objects::pointer;
 
@@ -163,14 +164,8 @@ impl<'a> SubsetComparer<'a> {
                 };
                 walk.descend_into(field, |walk| {
                     for (key, value) in map.iter().filter(|(key, _)| !is_uncompared(key)) {
-                        let same =
-                            found
-                                .as_ref()
-                                .and_then(|found| found.get(key))
-                                .is_some_and(|found| {
-                                    value == found || value.is_null() && found.is_empty()
-                                });
-                        if !same {
+                        let found = found.as_ref().and_then(|found| found.get(key));
+                        if found.is_none_or(|found| stored_text(value) != Some(found)) {
                             walk.descend_into(key, Self::record_difference);
                         }
                     }
@@ -182,10 +177,7 @@ impl<'a> SubsetComparer<'a> {
     fn compare_string_data(&mut self, wanted: &Map<String, Value>, data: Option<&Value>) {
         self.descend_into("stringData", |walk| {
             for (key, value) in wanted {
-                let bytes = value
-                    .as_str()
-                    .or(value.is_null().then_some(""))
-                    .map(|text| ByteString(text.as_bytes().to_vec()));
+                let bytes = stored_text(value).map(|text| ByteString(text.as_bytes().to_vec()));
                 let encoded = bytes.and_then(|bytes| serde_json::to_value(bytes).ok());
                 if encoded.as_ref() != data.and_then(|data| data.get(key)) {
                     walk.descend_into(key, Self::record_difference);
